@@ -46,12 +46,9 @@ async function recallSome(cluster: Recalling, ids: readonly string[]): Promise<n
 }
 
 /** Returns a workload and then its descendants, from memory and from the archive. An unknown ID has none. */
-export async function readFamily(
-  cluster: Pick<Cluster, 'state' | 'archive'>,
-  id: string,
-): Promise<Archived[]> {
+export async function readFamily(cluster: Omit<Recalling, 'propose'>, id: string): Promise<Archived[]> {
   const state = cluster.state()
-  const archive = cluster.archive()
+  const archive = cluster.archive?.()
   const recordOf = (workload: WorkloadRow): Archived => ({
     workload,
     tasks: workload.tasks.flatMap((task) => state.tasks.get(task) ?? []),
@@ -59,11 +56,11 @@ export async function readFamily(
   const root = state.workloads.get(id)
   const family = new Map<string, Archived>()
   const add = (records: readonly Archived[]) => records.forEach((one) => family.set(one.workload.id, one))
-  add(root ? [recordOf(root)] : await archive.find('id', id))
+  add(root ? [recordOf(root)] : ((await archive?.find('id', id)) ?? []))
   // The loop also visits the records that it adds.
   for (const { workload } of family.values()) {
     const live = workloadRefs.find(state.workloads, `workload:${workload.id}`)
-    if (live.length < (workload.flow?.children ?? 0))
+    if (archive && live.length < (workload.flow?.children ?? 0))
       add(await archive.find('parent', workload.id, limits.children))
     add(live.map(recordOf))
   }

@@ -111,7 +111,8 @@ export async function start(
     nodeId: cluster.self.node,
     tracking: {
       live: host.liveEventFiles,
-      log: (task, points, part, params) => services.runs.logForTask(task, points, part, params, true),
+      log: (task, points, part, params, logger = 'tensorboard') =>
+        services.runs.logForTask(task, points, part, params, logger),
       media: (...args) => services.runMedia.logForTask(...args),
       warn: (...args) => services.runMedia.warnForTask(...args),
       rewind: (...args) => services.runs.rewindForTask(...args),

@@ -9,15 +9,11 @@ const bookkeeping =
 export const isLength = (key: string): boolean => length.test(key)
 export const isSetting = (key: string): boolean => !length.test(key) && !bookkeeping.test(key)
 
-/** Returns the first setting that has different values in two lists of parameters. */
-export function changedSetting(
-  before: ReadonlyMap<string, string>,
-  after: ReadonlyMap<string, string>,
-): string | undefined {
-  for (const [key, value] of after)
-    if (isSetting(key) && spellingOf(before.get(key) ?? value) !== spellingOf(value)) return key
-  return undefined
-}
+/** In reinforcement learning, this is the length, and `n_steps` or `n_epochs` are settings. */
+export const isTotalLength = (key: string): boolean => /(^|[._/])total[-_]?timesteps$/i.test(key)
+
+export const changesSetting = (key: string, before: string, after: string): boolean =>
+  isSetting(key) && spellingOf(before) !== spellingOf(after)
 
 /** Splits a command into its options for the length, and the words that may be settings. */
 export function partsOfCommand(command: readonly string[]): { length: string; settings: string } {

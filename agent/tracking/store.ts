@@ -21,7 +21,7 @@ interface Queued extends PromiseWithResolvers<void> {
 
 /** These queries include the spooled writes. The others serve the leader's chores, which act only on committed data. */
 const seesSpool = new Set<Operation>([
-  ...(['searchTrainings', 'groupStatistics', 'changedSetting', 'tableKeys', 'tableRows'] as const),
+  ...(['searchTrainings', 'groupStatistics', 'changedSettings', 'tableKeys', 'tableRows'] as const),
   ...(['header', 'run', 'largeRun', 'search', 'keys', 'counts', 'file', 'files', 'children'] as const),
   ...(['history', 'series', 'workloadSeries', 'results', 'nestedRuns', 'mediaKeys', 'media'] as const),
   ...(['taskRuns', 'projectsAfterMove'] as const),

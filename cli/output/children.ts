@@ -1,6 +1,7 @@
 import type { Experiment } from '../../contract/api/objects.ts'
 import type { Child } from '../../contract/flows/children.ts'
 import type { Scalar } from '../../contract/flows/placeholders.ts'
+import { rankTrials } from '../../contract/flows/ranking.ts'
 import { type Column, plain, table } from './table.ts'
 
 const short = (value: Scalar | undefined): string =>
@@ -11,20 +12,25 @@ const short = (value: Scalar | undefined): string =>
   )
 const stateOf = ({ state, pruned }: Child) => (pruned ? 'Pruned' : (state ?? 'Not started'))
 
+const seedColumns: Column<Child>[] = [
+  { title: 'MEAN', cell: ({ over_seeds }) => short(over_seeds?.mean) },
+  { title: 'STD', cell: ({ over_seeds }) => short(over_seeds?.std ?? undefined) },
+  { title: 'SEEDS', cell: ({ over_seeds }) => short(over_seeds?.count) },
+]
+
 /** Lists the steps of a pipeline in their order, or the trials of a sweep with the best first. */
 export function childrenTable(
   { spec: { sweep } }: Experiment,
   children: readonly Child[],
   limit = Infinity,
 ): string {
-  const { metric, goal } = sweep?.objective ?? {}
-  const order = ({ state, value }: Child) =>
-    state !== 'Succeeded' || value === undefined ? Number.MAX_VALUE : goal === 'maximize' ? -value : value
+  const metric = sweep?.objective?.metric
   const columns: Column<Child>[] = [
     { title: sweep ? 'TRIAL' : 'STEP', cell: ({ name }) => name },
     { title: 'ID', cell: ({ id }) => id ?? '-' },
     { title: 'STATE', cell: stateOf },
     ...(metric ? [{ title: plain(metric), cell: ({ value }: Child) => short(value) }] : []),
+    ...(metric && sweep.repeat_over ? seedColumns : []),
     ...Object.keys(sweep?.parameters ?? {}).map((title) => ({
       title,
       cell: ({ parameters }: Child) => short(parameters?.[title]),
@@ -41,7 +47,8 @@ export function childrenTable(
     ...(metric ? [{ title: 'RUN', cell: ({ run }: Child) => plain(run?.name ?? '-') }] : []),
     { title: 'REASON', cell: ({ reason }) => plain(reason?.message ?? '-') },
   ]
-  return table(columns, children.toSorted((a, b) => order(a) - order(b)).slice(0, limit))
+  const rows = sweep ? rankTrials(sweep, children).map(({ trial }) => trial) : children
+  return table(columns, rows.slice(0, limit))
 }
 
 /** Returns one line with a child's state, and a trial's parameters and result. */

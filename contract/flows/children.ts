@@ -15,7 +15,10 @@ export const Progress = z.object({
     .string()
     .optional()
     .describe("ID of the best trial so far, or of a pipeline's last step with tasks."),
-  value: z.number().optional().describe('The result of the best trial.'),
+  value: z
+    .number()
+    .optional()
+    .describe('The result of the best trial, or the mean of its setting over the seeds.'),
 })
 export type Progress = z.output<typeof Progress>
 
@@ -41,6 +44,10 @@ export const Child = z
       .describe(
         "The last value of the sweep's metric, or its summary in wandb. Set when the trial has ended.",
       ),
+    over_seeds: z
+      .object({ count: z.int(), mean: z.number(), std: z.number().nullable() })
+      .optional()
+      .describe('With `repeat_over`: the results of the trials that have this setting and have succeeded.'),
     run: z
       .object({ id: z.string(), name: z.string() })
       .optional()

@@ -142,6 +142,7 @@ export const Sweep = z
     trials: z.int(),
     parallel: z.int(),
     seed: z.int().optional(),
+    repeat_over: z.string().optional(),
     early_stopping: EarlyStopping.optional(),
     max_gpu_hours: z.number().optional(),
   })
@@ -150,6 +151,15 @@ export type Sweep = z.output<typeof Sweep>
 
 export const usesOptuna = ({ algorithm }: Pick<Sweep, 'algorithm'>): boolean =>
   optunaAlgorithms.some((one) => one === algorithm)
+
+/** Returns how many trials each setting gets. */
+export function repeatsOf({
+  parameters,
+  repeat_over = '',
+}: Pick<Sweep, 'parameters' | 'repeat_over'>): number {
+  const seeds = Object.hasOwn(parameters, repeat_over) && parameters[repeat_over]
+  return seeds ? sizeOf(seeds) : 1
+}
 
 export const SweepFields = z.strictObject({
   parameters: Space.describe('The distribution of each parameter. The spec uses a parameter as {{name}}.'),
@@ -161,7 +171,7 @@ export const SweepFields = z.strictObject({
     .min(1)
     .max(limits.sweepTrials)
     .optional()
-    .describe('Number of trials. Default: 20, or the whole grid.'),
+    .describe('Number of trials. Default: 20 for each seed, or the whole grid.'),
   parallel: z.int().min(1).max(256).default(4).describe('Trials that are pending or running at a time.'),
   seed: z
     .int()
@@ -169,6 +179,9 @@ export const SweepFields = z.strictObject({
     .max(2 ** 32 - 1)
     .optional()
     .describe('Seed for drawing the parameters.'),
+  repeat_over: ParameterName.optional().describe(
+    'Run each setting with every value of this parameter, and rank the settings by their mean. Default in a grid: `seed`.',
+  ),
   early_stopping: z
     .union([z.boolean(), EarlyStopping], { error: 'expected true or {min_step, reduction_factor}' })
     .optional()
@@ -193,7 +206,23 @@ export const SweepInput = SweepFields.transform(
         `${early_stopping ? 'early stopping' : given.algorithm} requires a metric to minimize or maximize`,
         'minimize',
       )
-    let trials = given.trials ?? 20
+    const parameters = Object.fromEntries(
+      Object.entries(given.parameters).map(([name, one]) => [name, withKeys(one)]),
+    )
+    const hasSeeds = given.algorithm === 'grid' && 'seed' in parameters && Object.keys(parameters).length > 1
+    const repeat_over = given.repeat_over ?? (hasSeeds ? 'seed' : undefined)
+    const repeats = repeatsOf({ parameters, repeat_over })
+    let trials = given.trials ?? 20 * repeats
+    if (repeat_over && !Object.hasOwn(parameters, repeat_over))
+      refuse(`expected one of the parameters: ${Object.keys(parameters).join(', ')}`, 'repeat_over')
+    else if (repeat_over && given.algorithm !== 'grid') {
+      if (repeats === Infinity)
+        refuse('seeds require choice:A,B,C or int:LOW:HIGH', 'parameters', repeat_over)
+      else if (Object.keys(parameters).length < 2)
+        refuse('expected another parameter to search', 'parameters')
+      else if (trials % repeats || trials > limits.sweepTrials)
+        refuse(`expected a multiple of the ${repeats} seeds, up to ${limits.sweepTrials}`, 'trials')
+    }
     if (given.algorithm === 'grid') {
       const [continuous] = Object.entries(given.parameters).find(([, one]) => sizeOf(one) === Infinity) ?? []
       const size = Object.values(given.parameters).reduce((all, one) => all * sizeOf(one), 1)
@@ -204,10 +233,9 @@ export const SweepInput = SweepFields.transform(
     }
     return {
       ...given,
-      parameters: Object.fromEntries(
-        Object.entries(given.parameters).map(([name, one]) => [name, withKeys(one)]),
-      ),
+      parameters,
       trials,
+      ...(repeat_over && { repeat_over }),
       ...(metric && { objective: { metric, goal: minimize ? 'minimize' : 'maximize' } }),
       ...(early_stopping && {
         early_stopping: early_stopping === true ? EarlyStopping.parse({}) : early_stopping,

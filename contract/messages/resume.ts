@@ -98,6 +98,11 @@ export const resume = templates({
       `Files of ${tasks.job} may be missing or out of date, because these tasks had not succeeded: ${sample(tasks)}.`,
     (tasks) => `${tasks.job} 的文件可能缺失或已过时，因为以下任务尚未成功：${sampleZh(tasks)}。`,
   ],
+  'input.trials_lacking': [
+    (trials: Sample & Args<'job'>) =>
+      `These trials of ${trials.job} have not succeeded, or lack the files: ${sample(trials)}.`,
+    (trials) => `${trials.job} 的以下试验尚未成功，或缺少这些文件：${sampleZh(trials)}。`,
+  ],
   'input.unsuccessful': [
     ({ job, state }: Args<'job' | 'state'>) =>
       `${job} ${{ Failed: 'has failed', Stopped: 'was stopped' }[state] ?? 'has not finished'}, so its files may be incomplete.`,

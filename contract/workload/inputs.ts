@@ -16,7 +16,7 @@ export const everyTask = '*'
 const Input = z.strictObject({
   experiment: Name.describe('A name is replaced by the ID at submission.'),
   path: ArtifactPath.optional().describe(
-    'The files of several tasks appear together. Start with a task name such as worker-1 to get only its files, or with * to get one directory per task.',
+    'The files of several tasks appear together. Start with a task name such as worker-1 to get only its files, or with * to get one directory per task or trial.',
   ),
   target: z.string(),
   named: Name.optional().describe('The name that was given, until the awaited experiment has ended.'),

@@ -85,6 +85,8 @@ export const t = texts({
   sourceRun: ['Source run', '来源运行'],
   trial: ['Trial', '试验'],
   trials: ['Trials', '试验'],
+  repeatOver: ['Average over the parameter', '按此参数求平均'],
+  overSeeds: [(name: string) => `Mean ± SD over ${name}`, (name) => `各 ${name} 的均值 ± 标准差`],
   maxTrials: ['Maximum trials', '最大试验数'],
   parallel: ['Parallel trials', '并行试验数'],
   gpuHours: ['Maximum GPU-hours', 'GPU 小时上限'],

@@ -126,6 +126,10 @@ export class OutputsCopy {
   }
 }
 
+/** Returns the IDs of the jobs that have the files. Those of a sweep are in its trials. */
+export const jobsOf = ({ sources }: JobFiles): Set<string> =>
+  new Set(sources.map(({ task }) => task.workload))
+
 function leavesTree({ path, target = '' }: TreeEntry): boolean {
   return target.startsWith('/') || posix.join(parentOf(path), target).split('/')[0] === '..'
 }

@@ -9,10 +9,17 @@ import {
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Input } from '../../../contract/workload/inputs.ts'
+import { readFamily } from '../../cluster-interface/recall.ts'
 import { expiredOf } from '../../state/deletion/retention.ts'
 import { supportsLevel } from '../../state/nodes/upgrade.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
-import { digestOfInput, type JobFiles, locateInput } from '../../store/trees/inputs.ts'
+import {
+  digestOfInput,
+  type JobFiles,
+  locateInput,
+  locateInTrials,
+  readsEveryTrial,
+} from '../../store/trees/inputs.ts'
 import { experimentsNamed, findExperiment, isOthersName, tasksOf } from '../access/authorize.ts'
 import { checkUnambiguous, type Found } from '../access/namesakes.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -66,8 +73,9 @@ async function mountable(
   // The node gives the other warnings, for the files that it mounts.
   for (const warning of files.warnings ?? [])
     if (warning.key === 'input.unsuccessful' && isFinal(row.state)) deps.warn?.(warning)
-  const mayBeRetried = isFinal(row.state) && row.state !== 'Succeeded' && !row.session
-  const needsDigest = input.digest ?? (mayBeRetried && supportsLevel(state, 5))
+  // A retry can replace files, and a sweep can lose a trial.
+  const mayChange = isFinal(row.state) && (row.state !== 'Succeeded' || !!row.flow) && !row.session
+  const needsDigest = input.digest ?? (mayChange && supportsLevel(state, 5))
   return {
     ...input,
     experiment: row.id,
@@ -116,6 +124,12 @@ export async function findOutput(
   const named = await findNamed(deps, actor, 'artifact:read', input.experiment, refuse)
   checkUnambiguous(named)
   const { row: newest, state } = named
+  if (readsEveryTrial(newest, input)) {
+    if (!supportsLevel(state, 5)) throw refuse('every trial can be read only when all nodes are upgraded')
+    const trials = await locateInTrials(deps.blobs, await readFamily(deps.cluster, newest.id), input)
+    if (!trials) throw refuse(`no trial of ${newest.name} (${newest.id}) has the saved output ${input.path}`)
+    return { row: newest, ...trials, warnings: [...stateWarning(state, newest), ...(trials.warnings ?? [])] }
+  }
   // The outputs of a sweep are those of its best trial, and a pipeline's are those of its last step.
   const result = newest.flow?.progress.result
   const hasExpired = expiredOf(state, newest)?.outputs

@@ -3,7 +3,7 @@ import { type Actor, actorName, limits, type Tree } from '../../../contract/inde
 import { checkTreeSize } from '../../../contract/trees/upload.ts'
 import { checkDailyUploads, checkQuota, limited, maxTreeBytes } from '../../api/blobs.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { manifestLine, OutputsCopy } from '../../api/data/job-files.ts'
+import { jobsOf, manifestLine, OutputsCopy } from '../../api/data/job-files.ts'
 import { storeTree } from '../../api/data/store-tree.ts'
 import type { findOutput } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster-interface/recall.ts'
@@ -25,7 +25,7 @@ export async function treeFromOutputs(
   output: Output,
 ): Promise<Tree & Warnings> {
   const { cluster, blobs } = deps
-  const { row, view, sources } = output
+  const { view, sources } = output
   const part = new OutputsCopy(deps, output)
   const copy = async () => {
     const entries = await Array.fromAsync(part.entries())
@@ -53,7 +53,7 @@ export async function treeFromOutputs(
     throw error
   }
   const holders = await part.place(lease, manifest)
-  await recall(cluster, row.id)
+  await recall(cluster, ...jobsOf(output))
   await cluster.propose(
     {
       type: 'blob.create',

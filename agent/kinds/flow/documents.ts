@@ -17,7 +17,7 @@ import { invalidSpec } from '../template/expand.ts'
 import { shippedFiles } from '../../daemon/shipped-files.ts'
 import { memoize } from '../../state/core/memoize.ts'
 import type { State } from '../../state/state.ts'
-import { extremesOf } from './search.ts'
+import { extremesOf, withoutSeeds } from './search.ts'
 
 /** The fields of a step that only its pipeline reads. */
 export const graphFields = ['needs', 'outputs']
@@ -75,7 +75,7 @@ export function samplerDocument({ nodes }: State, document: Document): Document 
     command: [
       'python3',
       `${hasDocker ? toolsPath : shippedFiles.tools.sweeps}/sweep_sampler.py`,
-      JSON.stringify(sweep),
+      JSON.stringify(withoutSeeds(sweep)),
     ],
     resources: { cpu: 0.25, memory: '256Mi' },
     cluster: 'local',

@@ -1,3 +1,4 @@
+import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Actor, ProblemError } from '../../../contract/index.ts'
 import { templateKind } from '../../../contract/kinds/template.ts'
@@ -6,6 +7,8 @@ import { createServices, type Services } from '../../compose/services.ts'
 import { ControllerRunner } from '../../controllers/runner.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { admin, World } from '../../api/testing/world.ts'
+import type { Sweep } from '../../../contract/flows/sweep.ts'
+import { readableInput } from '../../node/inputs/inputs.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const bob = { ...ana, name: 'bob' }
@@ -228,6 +231,89 @@ describe('sweeps', () => {
     expect((await children()).map(({ parameters }) => parameters?.['x'])).toEqual([1, 2, 3])
     const { source } = await services.models.register(ana, 'best', { from: { experiment: 'job' } })
     expect(source).toMatchObject({ experiment: ids[1] })
+  })
+
+  describe('with seeds', () => {
+    const seeds = { parameters: { x: 'choice:a,b', seed: 'int:1:3' } }
+    const command = { command: 'train {{x}} {{seed}}' }
+
+    it('ranks the settings of a grid by their mean', async () => {
+      await sweep({ ...seeds, algorithm: 'grid', minimize: undefined, maximize: 'loss' }, command)
+      const ids = []
+      for (const [trial, loss] of [0.5, 0.8, 0.6, 0.82, 0.9, 0.81].entries())
+        ids.push(await complete(String(trial), { loss }))
+      await reaches('Succeeded')
+      expect((await get('job')).progress).toMatchObject({ result: ids[3], value: expect.closeTo(0.81, 12) })
+      expect((await children())[0]?.over_seeds).toEqual({
+        count: 3,
+        mean: expect.closeTo(2 / 3, 12),
+        std: expect.closeTo(0.20816659994661327, 12),
+      })
+    })
+
+    it('repeats each random setting, and prefers one whose seeds all have a result', async () => {
+      const parameters = { x: 'uniform:0:1', seed: 'choice:7,9' }
+      await sweep({ parameters, repeat_over: 'seed', trials: 4 }, command)
+      for (const [trial, loss] of [1, undefined, 2, 3].entries()) await complete(String(trial), { loss })
+      await reaches('Succeeded')
+      const [a, b, c, d] = (await children()).map((one) => one.parameters)
+      expect([b, d]).toEqual([a, c].map((one) => ({ ...one, seed: 9 })))
+      expect(a).not.toEqual(c)
+      expect((await get('job')).progress?.value).toBe(2.5)
+    })
+
+    it("tells Optuna's sampler the mean of each setting", async () => {
+      await sweep({ ...seeds, algorithm: 'tpe', repeat_over: 'seed', trials: 6, parallel: 1 }, command)
+      const id = await start('sampler')
+      const sampler = { kind: 'task', workload: id, task: `${id}-worker-0`, attempt: 1 } as const
+      const [role] = Object.values((await get(id)).spec.roles)
+      const { trials, parameters } = JSON.parse(role?.command?.at(-1) ?? '') as Sweep
+      expect([trials, Object.keys(parameters)]).toEqual([2, ['x']])
+      await services.flows.sample(sampler, { number: 0, parameters: { x: 'b' } })
+      for (const [trial, loss] of [1, 2, 6].entries()) await complete(String(trial), { loss })
+      await eventually(() => services.flows.sample(sampler, undefined)).toEqual({
+        wanted: true,
+        trials: [{ parameters: { x: 'b' }, value: 3, rungs: [], state: 'COMPLETE' }],
+      })
+      await services.flows.sample(sampler, { number: 1, parameters: { x: 'a' } })
+      await start('3')
+      expect((await children())[3]?.parameters).toEqual({ x: 'a', seed: 1 })
+    })
+
+    it.for([
+      [{ repeat_over: 'fold' }, '/sweep/repeat_over expected one of the parameters: x, seed'],
+      [{ repeat_over: 'seed', trials: 10 }, '/sweep/trials expected a multiple of the 3 seeds'],
+      [{ repeat_over: 'seed', parameters: { x: 'int:1:2', seed: 'uniform:0:1' } }, 'seeds require choice'],
+    ] as const)('refuses %j', async ([fields, error]) => {
+      expect(await errorOf(sweep({ ...seeds, ...fields }, command))).toContain(error)
+    })
+  })
+
+  it('gives SWEEP/*/PATH a directory for each trial, also from the archive, and names those without it', async () => {
+    const { id } = await sweep({ algorithm: 'grid' })
+    for (const [trial, file] of ['model.txt', 'other.txt', 'model.txt'].entries())
+      await complete(String(trial), { loss: trial, files: { [file]: `of ${trial}` } })
+    await reaches('Succeeded')
+    archiveAll()
+    const reader = await submit({ name: 'mean', command: 'true', inputs: ['job/*/model.txt:/m'] })
+    const row = world.log.state.workloads.get(reader.id)!
+    expect(row.spec.inputs).toMatchObject([{ experiment: id, digest: expect.any(String) }])
+    const { view, warnings } = await readableInput(world.deps(), row, row.spec.inputs![0]!)
+    const files = (await Array.fromAsync(view.list(''))).filter(({ entry }) => entry.type === 'file')
+    expect(
+      await Promise.all(files.map(async ({ entry }) => [entry.path, await text(view.content.read(entry))])),
+    ).toEqual([
+      ['0/model.txt', 'of 0'],
+      ['2/model.txt', 'of 2'],
+    ])
+    expect(warnings).toMatchObject([{ key: 'input.trials_lacking', args: { names: ['1'] } }])
+    const version = await services.models.register(ana, 'all', {
+      from: { experiment: id, path: '*/model.txt' },
+    })
+    expect(version.files).toBe(2)
+    expect(await errorOf(submit({ command: 'true', inputs: [`${id}/*/none:/m`] }))).toContain(
+      'no trial of job',
+    )
   })
 
   describe('trials with several runs', () => {

@@ -28,6 +28,7 @@ import { findTemplate, type FoundTemplate } from '../template/service.ts'
 import { storeTemplateCode } from '../template/code.ts'
 import { expand, invalidSpec } from '../template/expand.ts'
 import { resourceOf } from '../../state/core/references.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
 import { checkQueue } from '../../state/scheduling/admission.ts'
 import { type Size, sizeOfSpec } from '../../state/workloads/limits.ts'
 import { checkContainer } from '../../state/settings/policy.ts'
@@ -164,6 +165,10 @@ export class Preparation {
 
   async #checkSweep(document: Document): Promise<void> {
     const sweep = readSweep(document)
+    if ((document.sweep as Document).repeat_over && !supportsLevel(this.#deps.cluster.state(), 5))
+      throw invalidSpec([
+        { pointer: '/sweep/repeat_over', message: 'can be used only when all nodes are upgraded' },
+      ])
     for (const values of extremesOf(sweep)) {
       const trial = trialDocument(document, values)
       const unused = Object.keys(values).find((name) => !trial.used.has(name))

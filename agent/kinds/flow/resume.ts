@@ -12,10 +12,13 @@ import { gpuHoursOf } from './sweep.ts'
 import { jobScriptMark } from '../../migrations/rows/job-scripts.ts'
 
 /** The results of earlier trials are comparable with new ones only if these stay the same. */
-const fixedFields = ['parameters', 'objective', 'algorithm', 'early_stopping'] as const
+const fixedFields = ['parameters', 'objective', 'algorithm', 'early_stopping', 'repeat_over'] as const
 
 const changedField = (before: Sweep | undefined, next: Sweep | undefined) =>
-  fixedFields.find((field) => !isDeepStrictEqual(before?.[field], next?.[field]))
+  fixedFields
+    // The trials of a grid do not depend on which parameter is the seed.
+    .filter((field) => field !== 'repeat_over' || next?.algorithm !== 'grid')
+    .find((field) => !isDeepStrictEqual(before?.[field], next?.[field]))
 
 /** Throws ProblemError unless a sweep can continue with the settings `next`. `now` is in milliseconds. */
 export function checkResumable(state: State, id: string, next: Sweep, now: number): void {

@@ -1,7 +1,13 @@
 // Grid search, random search and early stopping. They have no state, so a new leader continues where the last one was.
 import { hash } from 'node:crypto'
 import type { Scalar } from '../../../contract/flows/placeholders.ts'
-import { type Distribution, sizeOf, type Sweep, type TrialValues } from '../../../contract/flows/sweep.ts'
+import {
+  type Distribution,
+  repeatsOf,
+  sizeOf,
+  type Sweep,
+  type TrialValues,
+} from '../../../contract/flows/sweep.ts'
 
 const mapSpace = ({ parameters }: Sweep, pick: (one: Distribution, name: string) => Scalar): TrialValues =>
   Object.fromEntries(Object.entries(parameters).map(([name, one]) => [name, pick(one, name)]))
@@ -17,15 +23,36 @@ function quantile(one: Distribution, fraction: number): Scalar {
   return type === 'uniform' ? low + fraction * (high - low) : low ** (1 - fraction) * high ** fraction
 }
 
+/** Gives a setting the seed of a trial. Outside a grid, the trials of one setting have consecutive numbers. */
+export const withSeed = (sweep: Sweep, trial: number, setting: TrialValues): TrialValues =>
+  mapSpace(sweep, (one, name) =>
+    name === sweep.repeat_over ? nth(one, trial % sizeOf(one)) : (setting[name] as Scalar),
+  )
+
+/** Returns the search as a sampler sees it, with one trial for each setting. */
+export function withoutSeeds(sweep: Sweep): Sweep {
+  const { repeat_over, parameters, trials, ...rest } = sweep
+  return {
+    ...rest,
+    parameters: Object.fromEntries(Object.entries(parameters).filter(([name]) => name !== repeat_over)),
+    trials: trials / repeatsOf(sweep),
+  }
+}
+
 /** Returns the parameters of a trial of a grid or random search. */
 export function valuesOf(sweep: Sweep, trial: number): TrialValues {
+  if (sweep.algorithm !== 'grid') {
+    const setting = Math.floor(trial / repeatsOf(sweep))
+    const fractionOf = (name: string) =>
+      hash('sha256', `${sweep.seed} ${setting} ${name}`, 'buffer').readUIntBE(0, 6) / 2 ** 48
+    return withSeed(
+      sweep,
+      trial,
+      mapSpace(sweep, (one, name) => quantile(one, fractionOf(name))),
+    )
+  }
   let rest = trial
-  return mapSpace(sweep, (one, name) => {
-    if (sweep.algorithm !== 'grid')
-      return quantile(
-        one,
-        hash('sha256', `${sweep.seed} ${trial} ${name}`, 'buffer').readUIntBE(0, 6) / 2 ** 48,
-      )
+  return mapSpace(sweep, (one) => {
     const index = rest % sizeOf(one)
     rest = Math.floor(rest / sizeOf(one))
     return nth(one, index)

@@ -1,6 +1,7 @@
 import { type Actor, type Experiment, limits, ProblemError } from '../../../contract/index.ts'
 import { type Child, samplerName, type SamplerState } from '../../../contract/flows/children.ts'
 import { type Document, formOf, omitFields } from '../../../contract/flows/document.ts'
+import { repeatsOf } from '../../../contract/flows/sweep.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
 import { hasChanges } from '../../../contract/workload/changes.ts'
 import { notOwnExperiment } from '../../../contract/workload/own-name.ts'
@@ -9,14 +10,7 @@ import { userOf } from '../../api/access/actors.ts'
 import { recallChildren } from '../../cluster-interface/recall.ts'
 import { findTemplate } from '../template/service.ts'
 import { invalidSpec } from '../template/expand.ts'
-import {
-  type ChildRow,
-  childrenOf,
-  childState,
-  hasResult,
-  isCurrentChild,
-  isFlow,
-} from '../../state/workloads/flows.ts'
+import { type ChildRow, childrenOf, childState, isCurrentChild, isFlow } from '../../state/workloads/flows.ts'
 import { workloadRefs } from '../../state/core/references.ts'
 import type { FlowOf } from '../../state/state.ts'
 import { authorize, experimentFor, findExperiment, isOthersName } from '../../api/access/authorize.ts'
@@ -29,9 +23,9 @@ import { stepsOf } from './documents.ts'
 import { Preparation } from './prepare.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { checkResumable } from './resume.ts'
-import { isInSpace } from './search.ts'
+import { isInSpace, withoutSeeds } from './search.ts'
 import { flowOf, prepare } from './submit.ts'
-import { freeSlots, trialsOf, trialsToRepeat } from './sweep.ts'
+import { freeSlots, rankedTrials, settingsOf, trialsOf, trialsToRepeat } from './sweep.ts'
 import { jobScriptMark, jobScriptMarkOf } from '../../migrations/rows/job-scripts.ts'
 
 /** The requests about pipelines and sweeps, other than those for every experiment. */
@@ -59,12 +53,18 @@ export class FlowService {
     const byName = Map.groupBy(rows, ({ child }) => child?.name)
     const earlierOf = (name: string) =>
       (byName.get(name) ?? []).flatMap(({ id, child }) => (child?.replaced ? [id] : [])).sort()
-    if (spec.sweep)
+    if (spec.sweep) {
+      const trials = trialsOf({ children })
+      const ranked = spec.sweep.repeat_over ? rankedTrials(spec.sweep, trials) : []
+      const summaries = new Map(ranked.map(({ trial, summary }) => [trial.id, summary]))
       return {
-        items: [...trialsOf({ children }), ...children.filter(({ child }) => !child.parameters)].map(
-          (row) => ({ ...childView(row), earlier: earlierOf(row.child.name) }),
-        ),
+        items: [...trials, ...children.filter(({ child }) => !child.parameters)].map((row) => ({
+          ...childView(row),
+          over_seeds: summaries.get(row.id),
+          earlier: earlierOf(row.child.name),
+        })),
       }
+    }
     const items = stepsOf(flow.document).map((step) => {
       const current = byName.get(step.name)?.find(isCurrentChild)
       const type = formOf(step) === 'spec' ? ((step.type as string | undefined) ?? 'script') : formOf(step)
@@ -189,24 +189,23 @@ export class FlowService {
       throw new ProblemError('forbidden', "Permission denied: only a sweep's sampler can suggest trials.")
     const flow = { state, row, children: childrenOf(state, row.id) }
     const trials = trialsOf(flow)
-    // The sampler numbers the trials by their position, so it must not see gaps.
+    const repeats = repeatsOf(sweep)
+    // The sampler numbers the settings by their position, so it must not see gaps.
     const wanted =
       freeSlots(state, sweep, trials) > 0 &&
+      trials.length % repeats === 0 &&
       row.flow.suggestion?.number !== trials.length &&
       !trialsToRepeat(flow).length
-    if (suggestion && !isInSpace(sweep, suggestion.parameters))
+    if (suggestion && !isInSpace(withoutSeeds(sweep), suggestion.parameters))
       throw new ProblemError('invalid_request', 'The parameters are outside the search space.')
-    if (wanted && suggestion?.number === trials.length)
-      await cluster.propose({ type: 'flow.suggest', id: row.id, suggestion }, { kind: 'system' })
-    if (!wanted || suggestion) return { wanted: false, trials: [] }
-    return {
-      wanted,
-      trials: trials.map((trial) => {
-        const { parameters = {}, value = null, rungs = [], checked, pruned } = trial.child
-        const ended = hasResult(sweep, trial) ? 'COMPLETE' : pruned ? 'PRUNED' : 'FAIL'
-        return { parameters, value, rungs: [...rungs], state: checked ? ended : 'RUNNING' }
-      }),
-    }
+    if (wanted && suggestion?.number === trials.length / repeats)
+      await cluster.propose(
+        { type: 'flow.suggest', id: row.id, suggestion: { ...suggestion, number: trials.length } },
+        { kind: 'system' },
+      )
+    return wanted && !suggestion
+      ? { wanted, trials: settingsOf(sweep, trials) }
+      : { wanted: false, trials: [] }
   }
 
   async #read(actor: Actor, ref: string, consistency: Consistency) {

@@ -1,6 +1,8 @@
 import { holdsResources, isFinal, type StoredReason } from '../../../contract/index.ts'
-import { samplerName } from '../../../contract/flows/children.ts'
-import { type Sweep, usesOptuna } from '../../../contract/flows/sweep.ts'
+import { samplerName, type SamplerState } from '../../../contract/flows/children.ts'
+import { omitFields } from '../../../contract/flows/document.ts'
+import { rankTrials } from '../../../contract/flows/ranking.ts'
+import { repeatsOf, type Sweep, type TrialValues, usesOptuna } from '../../../contract/flows/sweep.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { ChildChange } from './commands.ts'
 import { type ChildRow, hasResult, replacedChildrenOf } from '../../state/workloads/flows.ts'
@@ -10,7 +12,7 @@ import { tasksOf } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { samplerDocument, trialDocument } from './documents.ts'
 import type { Decision, Driver, Flow } from './driver.ts'
-import { isBetter, passesRung, rungSteps, valuesOf } from './search.ts'
+import { passesRung, rungSteps, valuesOf, withSeed } from './search.ts'
 
 /** A sweep starts no more trials while this many have ended and none has a result, because the command is probably wrong. */
 const patience = 10
@@ -19,6 +21,22 @@ const sweepOf = ({ row }: Flow) => row.spec.sweep as Sweep
 
 export const trialsOf = ({ children }: Pick<Flow, 'children'>): ChildRow[] =>
   children.filter(({ child }) => child.parameters).sort((a, b) => Number(a.child.name) - Number(b.child.name))
+
+/** Returns the settings of the trials so far, as a sampler sees them. A setting needs a result for every seed. */
+export function settingsOf(sweep: Sweep, trials: readonly ChildRow[]): SamplerState['trials'] {
+  const settings = Map.groupBy(trials, (_, at) => Math.floor(at / repeatsOf(sweep)))
+  return Array.from(settings.values(), (all) => {
+    const { parameters = {}, rungs = [] } = (all[0] as ChildRow).child
+    const isPruned = all.some(({ child }) => child.pruned)
+    const ended = all.every((trial) => hasResult(sweep, trial)) ? 'COMPLETE' : isPruned ? 'PRUNED' : 'FAIL'
+    return {
+      parameters: omitFields(parameters, [sweep.repeat_over ?? '']) as TrialValues,
+      value: rankedTrials(sweep, all)[0]?.summary?.mean ?? null,
+      rungs: [...rungs],
+      state: all.every(({ child }) => child.checked) ? ended : 'RUNNING',
+    }
+  })
+}
 
 /** Returns the trials that a retry has replaced and that have not started again. They retain their parameters. */
 export function trialsToRepeat({ state, row, children }: Flow): ChildOf[] {
@@ -126,7 +144,7 @@ function decide(flow: Flow, now: number): Decision {
   return {
     progress,
     stop,
-    ...(usesOptuna(sweep) ? fromSampler(flow, trials.length) : { start: nextTrials(sweep, trials, slots) }),
+    ...(usesOptuna(sweep) ? fromSampler(flow, trials) : { start: nextTrials(sweep, trials, slots) }),
   }
 }
 
@@ -140,17 +158,16 @@ function nextTrials(sweep: Sweep, trials: readonly ChildRow[], count: number): C
   return Array.from(numbers, (number) => ({ name: String(number), parameters: valuesOf(sweep, number) }))
 }
 
-function fromSampler(
-  {
-    row: {
-      flow: { suggestion },
-    },
-    children,
-  }: Flow,
-  next: number,
-): Omit<Decision, 'progress'> {
-  if (suggestion?.number === next)
-    return { start: [{ name: String(next), parameters: suggestion.parameters }] }
+function fromSampler(flow: Flow, trials: readonly ChildRow[]): Omit<Decision, 'progress'> {
+  const { row, children } = flow
+  const { suggestion } = row.flow
+  const sweep = sweepOf(flow)
+  const next = trials.length
+  const setting =
+    next % repeatsOf(sweep)
+      ? trials.at(-1)?.child.parameters
+      : suggestion?.number === next && suggestion.parameters
+  if (setting) return { start: [{ name: String(next), parameters: withSeed(sweep, next, setting) }] }
   const sampler = children.find(({ child }) => child.name === samplerName)
   if (!sampler) return { start: [{ name: samplerName }] }
   if (!isFinal(sampler.state)) return {}
@@ -161,20 +178,15 @@ function fromSampler(
   return { end: { state: 'Failed', reason: { code: 'sampler_failed', text } } }
 }
 
+export const rankedTrials = (sweep: Sweep, trials: readonly ChildRow[]) =>
+  rankTrials(
+    sweep,
+    trials.map(({ id, state, child: { parameters, value } }) => ({ id, state, parameters, value })),
+  )
+
 function bestOf(sweep: Sweep, trials: readonly ChildRow[]): Decision['progress'] {
-  let best: Decision['progress'] = {}
-  for (const {
-    id,
-    state,
-    child: { value },
-  } of trials)
-    if (
-      state === 'Succeeded' &&
-      value !== undefined &&
-      (best.value === undefined || isBetter(sweep, value, best.value))
-    )
-      best = { result: id, value }
-  return best
+  const [best] = rankedTrials(sweep, trials)
+  return best?.summary ? { result: best.trial.id, value: best.summary.mean } : {}
 }
 
 function endOf(sweep: Sweep, trials: readonly ChildRow[]): Ending {

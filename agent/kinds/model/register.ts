@@ -19,7 +19,7 @@ import type {
 } from '../../../contract/kinds/model.ts'
 import { authorize, mayUseUpload, workloadTarget } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { manifestLine, OutputsCopy } from '../../api/data/job-files.ts'
+import { jobsOf, manifestLine, OutputsCopy } from '../../api/data/job-files.ts'
 import { authorizePut, findResource } from '../../api/resources.ts'
 import { findOutput, outputsHint } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster-interface/recall.ts'
@@ -150,7 +150,7 @@ async function fromExperiment(
   const manifest = await deps.lease.put(Readable.from([Buffer.from(lines.join(''))]))
   const stored = manifest.bytes + (await copy.storedBytes())
   const holders = await copy.place(deps.lease, manifest)
-  await recall(deps.cluster, row.id)
+  await recall(deps.cluster, ...jobsOf(files))
   return {
     tree: { sha256: manifest.sha256, holders, stored },
     source: { ...lineageOf(row, files.sources[0].task, from.path), ...copy.warnings() },

@@ -42,7 +42,7 @@ afterEach(async () => {
 const row = () => ({ ...world.log.state.tasks.get(task.task), attempt: task.attempt }) as TaskRow
 const point = (key: string, value: number, step = 0, time = ++world.now) => ({ key, value, step, time })
 const events = (key: string, value: number, part = '', time?: number) =>
-  api.runs.logForTask(row(), [point(key, value, 0, time)], part, undefined, true)
+  api.runs.logForTask(row(), [point(key, value, 0, time)], part, undefined, 'tensorboard')
 const own = (key: string, value: number) => api.runs.log(task, 'self', { metrics: [point(key, value)] })
 
 /** Starts a run as a client does, which goes on using the ID that it has chosen. */

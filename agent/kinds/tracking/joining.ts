@@ -65,6 +65,23 @@ export function runOfEarlierAttempt(
   return last < entry.attempt && newest.length === 1 ? newest[0] : undefined
 }
 
+/**
+ * Lightning and SummaryWriter choose a new directory at each start, named with a version or the time. Returns the run
+ * that the first such directory after a retry follows. `retriedAt` is in ms since 1970.
+ */
+export function runOfEarlierDirectory(
+  runs: readonly TaskRun[],
+  logger: RunLogger,
+  { part = '', time }: LoggerEntry,
+  retriedAt: number,
+): TaskRun | undefined {
+  const last = runs.findLast(({ loggers }) => loggers[logger])
+  const isNumbered = /\bversion_\d+$/.test(part) || withoutTime(part) !== part
+  return isNumbered && time >= retriedAt && (last?.loggers[logger]?.time ?? NaN) < retriedAt
+    ? last
+    : undefined
+}
+
 /** Returns the run of a resumed task that a new run follows: its only one, or else its newest of that name. */
 export function runOfResumedTask(runs: readonly TaskRun[], name: string): TaskRun | undefined {
   const whole = runs.filter(({ parent }) => !parent)

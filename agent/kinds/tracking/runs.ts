@@ -7,6 +7,7 @@ import {
   type RunPatch,
   warningTag,
 } from '../../../contract/tracking/run.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
 import { projectByNumber, type ProjectRow } from '../../state/tracking/projects.ts'
 import { resourceTarget } from '../../state/core/references.ts'
 import type { Rewind, RunLogger } from '../../state/tracking/rows.ts'
@@ -161,16 +162,19 @@ export class RunService {
 
   /**
    * Logs any number of points to a task's own run, or to its further run named `part`. The run is created if needed.
-   * With `replaces`, they come from event files, and a step that does not rise rolls its metric back.
+   * Unless they come from the SDK, they come from files, and a step that does not rise rolls its metric back.
    */
   async logForTask(
     task: TaskRow,
     points: readonly LoggedPoint[],
     part = '',
     params?: RunData['params'],
-    replaces = false,
+    logger: 'sdk' | 'tensorboard' | 'csv' = 'sdk',
   ): Promise<void> {
-    const caller = this.writer(actorOf(task), replaces ? 'tensorboard' : 'sdk')
+    // Version 0.5 would give the keys of a run to other loggers than we do.
+    if (logger === 'csv' && !supportsLevel(this.#deps.cluster.state(), 5)) return
+    const replaces = logger !== 'sdk'
+    const caller = this.writer(actorOf(task), logger)
     const id = await this.#ownRun(caller, part, replaces ? points[0]?.time : undefined)
     if (params) await this.append(caller, id, [], fieldsOf('param', params))
     for (let at = 0; at < points.length; at += 1000)
@@ -226,12 +230,12 @@ export class RunService {
   ) {
     const { id } = await this.find(caller, ref, 'write')
     this.#deps.space.check(0.5)
-    if (caller.logger === 'mlflow' && senderOf(caller)?.continues) await this.#checkSettings(id, fields)
+    const checked = senderOf(caller)?.continues ? await this.#checkSettings(caller, id, fields) : fields
     const series = [...Map.groupBy(points, ({ key }) => key)].map(
       ([key, some]) =>
         [key, encodePoints(some.map(({ step, value, time }): Point => [step, Number(value), time]))] as const,
     )
-    await this.write(caller, { type: 'log', id, fields, series, ...(replaces && { replaces }) })
+    await this.write(caller, { type: 'log', id, fields: checked, series, ...(replaces && { replaces }) })
   }
 
   /**
@@ -296,13 +300,25 @@ export class RunService {
   }
 
   /** A retry may log another checkpoint or length. With another setting, it is another training. */
-  async #checkSettings(id: string, fields: readonly Field[]): Promise<void> {
+  async #checkSettings(caller: Caller, id: string, fields: readonly Field[]): Promise<readonly Field[]> {
+    const { logger = 'sdk' } = caller
     const params = paramsOf(fields)
-    const key = params.size && (await this.#deps.tracking.read('changedSetting', id, 'mlflow', params))
-    if (key)
+    const changed = new Map(
+      params.size ? await this.#deps.tracking.read('changedSettings', id, logger, params) : [],
+    )
+    const [key] = changed.keys()
+    if (!key) return fields
+    if (logger === 'mlflow' || logger === 'sdk')
       throw new ProblemError('conflict', `Parameter ${key} had another value before the job was retried.`, {
         hint: 'Give each training a run name of its own, or log the value as a tag.',
       })
+    // These loggers ignore an error, and their points arrive first. With both values, the run counts for neither setting.
+    await this.warn(caller, id, [`A retry changed the parameter ${key}, so this run may mix two trainings.`])
+    return fields.map(([kind, name, value]) => {
+      const before = kind === 'param' || kind === 'config' ? changed.get(name) : undefined
+      if (before === undefined || value === null) return [kind, name, value]
+      return [kind, name, before.endsWith(` → ${value}`) ? before : `${before} → ${value}`.slice(-6000)]
+    })
   }
 
   async #visible(caller: Caller, id: string) {

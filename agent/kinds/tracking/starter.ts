@@ -11,7 +11,7 @@ import { authorize } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { type Caller, callerMay, senderOf } from './caller.ts'
-import { runOfEarlierAttempt, runOfResumedTask, runToJoin } from './joining.ts'
+import { runOfEarlierAttempt, runOfEarlierDirectory, runOfResumedTask, runToJoin } from './joining.ts'
 import { ensureProject, projectNamed, usualProject } from './projects.ts'
 import { jobOf, runNameOf } from './views.ts'
 
@@ -89,11 +89,11 @@ export class RunStarter {
     const { tracking } = this.#deps
     const id = idFrom('task', job.task.id, part)
     const entry: LoggerEntry = { attempt: job.task.attempt, time, part }
-    const create = async (fields: Field[]) => {
+    const create = async (fields: Field[], earlier?: TaskRun) => {
       if (await tracking.read('header', id)) return id
       const name = [runNameOf(job), part.slice(-300)].filter(Boolean).join('/')
       const start_time = job.task.started_at ? Date.parse(job.task.started_at) : undefined
-      const all = [...fields, ...(await this.#linkToResumed(job, name))]
+      const all = [...fields, ...(earlier ? linkTo(earlier) : await this.#linkToResumed(job, name))]
       return this.#create(caller, await ensureProject(this.#deps, caller), { id, name, start_time }, all)
     }
     if (!caller.job) return create([])
@@ -104,7 +104,9 @@ export class RunStarter {
       const run =
         runToJoin(runs, { logger, entry, isSession: !!job.workload.session }) ??
         runs.findLast(({ loggers }) => loggers[logger]?.part === part)
-      const target = run?.id ?? (await create([loggerField(logger, { ...entry, created: true })]))
+      const retriedAt = senderOf(caller)?.continues ? Date.parse(job.task.started_at ?? '') : NaN
+      const earlier = runOfEarlierDirectory(runs, logger, entry, retriedAt)
+      const target = run?.id ?? (await create([loggerField(logger, { ...entry, created: true })], earlier))
       await this.#write(caller, { type: 'join', id: target, alias, logger, entry, change: {}, fields: [] })
       return target
     }
@@ -114,7 +116,9 @@ export class RunStarter {
   /** A finished run may be a fold that the script now skips, so its result must stay. */
   async #mayContinue(run: TaskRun, logger: RunLogger, params: RunStart['params']): Promise<boolean> {
     if (run.loggers[logger]?.status === 'FINISHED') return false
-    return !params?.size || !(await this.#deps.tracking.read('changedSetting', run.id, logger, params))
+    return (
+      !params?.size || !(await this.#deps.tracking.read('changedSettings', run.id, logger, params))?.length
+    )
   }
 
   async #linkToResumed(job: Job, name: string | undefined): Promise<Field[]> {

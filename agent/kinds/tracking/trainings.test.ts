@@ -124,6 +124,40 @@ describe('a retry', () => {
     await retry()
     await expect(train([2], { logger: 'mlflow', params: { seed: '2' } })).rejects.toThrow('Parameter seed')
   })
+
+  it("refuses another setting in the SDK's own run", async () => {
+    await api.runs.log(task, 'self', { params: { seed: '1', epochs: '5' } })
+    await retry()
+    await api.runs.log(task, 'self', { params: { seed: '1', epochs: '9' } })
+    await expect(api.runs.log(task, 'self', { params: { seed: '2' } })).rejects.toThrow('Parameter seed')
+  })
+
+  it('shows both values of a setting that wandb changes after its start', async () => {
+    const id = await train([1], { status: 'FAILED', params: { seed: '1' } })
+    await retry()
+    await train([2])
+    for (const _ of [1, 2])
+      await api.runs.append(api.runs.writer(task, 'wandb'), id, [], [['config', 'seed', '2']])
+    expect(await search()).toMatchObject([{ id, params: { seed: '1 → 2' } }])
+  })
+
+  it.for([
+    ['tensorboard', 'logs/version_1', 2, ['3 continued']],
+    ['csv', 'logs/version_1', 2, ['3 continued']],
+    ['csv', 'logs/version_1', 0, ['2', '3 unsure']],
+    ['csv', 'fold_1.csv', 2, ['2', '3']],
+  ] as const)('links the new directory of %s: %s from step %i', async ([logger, part, step, expected]) => {
+    const log = (name: string, after: number, steps: number[], values: number[]) => {
+      const row = world.log.state.tasks.get(task.task)!
+      const time = Date.parse(row.started_at!) + after
+      const points = steps.map((one, at) => ({ key: 'acc', step: one, value: values[at]!, time }))
+      return api.runs.logForTask(row, points, name, undefined, logger)
+    }
+    await log('', -10, [0, 1], [1, 2])
+    await retry()
+    await log(part, 10, [step], [3])
+    expect(await results()).toEqual(expected)
+  })
 })
 
 it('marks the run of a stopped job as killed, whatever its script reports', async () => {
@@ -181,6 +215,16 @@ describe('a resumed job', () => {
     await api.runs.log(root, own.id, { metrics: [{ key: 'acc', value: 1, step: 9, time: 1 }] })
     expect(await results()).toEqual(['0.5', '1'])
   })
+})
+
+it("takes PPO's n_steps for a setting, and total_timesteps for the length", async () => {
+  await submit()
+  await train([1], { params: { total_timesteps: '100', n_steps: '8' } })
+  await resume()
+  await train([2], { from: 1, params: { total_timesteps: '200', n_steps: '8' } })
+  await resume()
+  await train([3], { from: 2, params: { total_timesteps: '200', n_steps: '16' } })
+  expect(await results()).toEqual(['2 continued', '3 changed'])
 })
 
 describe('groups', () => {

@@ -75,6 +75,7 @@ export interface TaskTracking {
     points: Scalar[],
     part?: string,
     params?: Record<string, string>,
+    logger?: 'tensorboard' | 'csv',
   ) => Promise<unknown>
   /** Like `log`, for media. Its files become files of the run. */
   readonly media: (

@@ -74,6 +74,8 @@ export interface AttemptRecord {
   readonly boundary?: number | undefined
   /** The directory whose event files go to the task's own run. */
   readonly eventsDirectory?: string
+  /** The same for the logs of a CSVLogger. */
+  readonly csvLog?: string
   /** The mounts of its inputs, which stay cached while the record exists. */
   readonly inputs?: readonly Bind[]
   /** The notes about its Hugging Face models that have been reported. */

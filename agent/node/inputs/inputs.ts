@@ -5,6 +5,7 @@ import { kernelPath } from '../../../contract/kernels/kernel.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { formatInput, type Input } from '../../../contract/workload/inputs.ts'
+import { readFamily } from '../../cluster-interface/recall.ts'
 import { kernelTreeOf } from '../../state/images/kernels.ts'
 import { readableVersion } from '../../state/resources/models.ts'
 import { mayReadOutputs } from '../../state/workloads/resume.ts'
@@ -14,7 +15,9 @@ import {
   hasRunAgain,
   type JobFiles,
   locateInput,
+  locateInTrials,
   PathConflict,
+  readsEveryTrial,
 } from '../../store/trees/inputs.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { cacheKernel } from './kernels/cache.ts'
@@ -62,7 +65,10 @@ export async function readableInput(
   const job = await jobOf(cluster, input.experiment)
   if (job && !mayReadOutputs(cluster.state(), owner, job.workload))
     throw new ProblemError('forbidden', `${owner} can no longer read the outputs of ${input.experiment}.`)
-  const found = await locateInput(blobs, job?.tasks ?? [], input)
+  const found =
+    job && readsEveryTrial(job.workload, input)
+      ? await locateInTrials(blobs, await readFamily(cluster, job.workload.id), input)
+      : await locateInput(blobs, job?.tasks ?? [], input)
   if (!found) throw new ProblemError('forbidden', 'The experiment or these outputs were deleted.')
   return found
 }

@@ -18,7 +18,11 @@ export const header = (length: bigint) => withCrc(Buffer.from(BigUint64Array.of(
 export const framed = (bytes: Buffer) => Buffer.concat([header(BigInt(bytes.length)), withCrc(bytes)])
 
 /** Returns a collector for a new attempt's directory, and the points and log lines that it stores. */
-export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPatience = 60_000) {
+export async function collectorRig(
+  record: Partial<AttemptRecord> = {},
+  keepPatience = 60_000,
+  resume?: string,
+) {
   const root = await mkdtemp(path.join(tmpdir(), 'events-'))
   onTestFinished(() => rm(root, { recursive: true }))
   const folders = new AttemptFolders(root)
@@ -34,7 +38,7 @@ export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPati
   const append = async (_: unknown, lines: LogRecord[]) => notes.push(...lines.map(({ l }) => l))
   const attempt = new Attempt({ put: async () => undefined } as unknown as AttemptRecords, {
     task,
-    workload: workloadRow(),
+    workload: { ...workloadRow(), spec: { ...workloadRow().spec, resume } },
     record: record as AttemptRecord,
     found: undefined,
     limitSeconds: () => null,

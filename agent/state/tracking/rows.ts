@@ -22,7 +22,7 @@ export interface NewRun {
 }
 
 /** The libraries that log to runs. If two use the same key in one run, the earlier one in this list gets it. */
-export const loggers = ['mlflow', 'sdk', 'wandb', 'tensorboard'] as const
+export const loggers = ['mlflow', 'sdk', 'wandb', 'tensorboard', 'csv'] as const
 export type RunLogger = (typeof loggers)[number]
 
 /** The state of one logger in a task's run. */

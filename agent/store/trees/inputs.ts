@@ -1,13 +1,14 @@
 // Whatever reads a job's files as one directory finds them here: inputs, pipelines, models and datasets.
 import { createHash, hash } from 'node:crypto'
 import { posix } from 'node:path'
+import pMap from 'p-map'
 import { isFinal, ProblemError, taskName, type TreeEntry } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { comparePaths, isBelow, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { everyTask, type Input } from '../../../contract/workload/inputs.ts'
 import { attemptOf, withFiles } from '../../state/tasks/attempts.ts'
-import type { StoredOutput, TaskRow, WorkloadRow } from '../../state/state.ts'
+import type { Archived, StoredOutput, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { checkSaved } from '../../state/tasks/unsaved.ts'
 import { readManifest } from './manifest.ts'
 import { temporaryTree, type TemporaryStore } from './temporary-tree.ts'
@@ -86,7 +87,7 @@ export async function locateInput(
   const named = all.length > 1 ? all.filter((task) => taskName(task) === first) : []
   const tasks = named.length ? named : all
   const path = named.length || first === everyTask ? given.slice(first.length + 1) : given
-  const read = first === everyTask ? sideBySide : tasks.length > 1 ? together : ofOneTask
+  const read = first === everyTask ? eachTask : tasks.length > 1 ? together : ofOneTask
   const [source, ...others] = tasks.flatMap((task) => {
     const tree = withFiles(task).artifacts
     // A rank without files may have deleted those of its peers.
@@ -167,26 +168,67 @@ async function findUnrenamed(entries: AsyncIterable<TreeEntry>, view: TreeView, 
 }
 
 /** Returns a tree with a directory such as `worker-0` for each task that has the path. */
-async function sideBySide(
+async function eachTask(
   store: TemporaryStore,
   sources: Sources,
   path: string,
 ): Promise<JobFiles | undefined> {
-  const named = sources.map(({ task, tree }, at) => ({ name: taskName(task), tree, at }))
-  named.sort((a, b) => comparePaths(a.name, b.name))
+  const saved = sources.filter(({ tree }) => tree.files)
+  return sideBySide(store, saved, async (one) => [taskName(one.task), await ofOneTask(store, [one], path)])
+}
+
+/** Whether an input means every trial of a sweep, and not only its best. */
+export const readsEveryTrial = ({ spec }: WorkloadRow, { path = '' }: Pick<Input, 'path'>): boolean =>
+  !!spec.sweep && path.split('/', 1)[0] === everyTask
+
+/** Like `locateInput` for a path that starts with `*`, with a directory such as `0` for each trial in a sweep's `family`. */
+export async function locateInTrials(
+  store: TemporaryStore,
+  family: readonly Archived[],
+  { path = '' }: Pick<Input, 'path'>,
+): Promise<JobFiles | undefined> {
+  const trials = family.filter(
+    ({ workload: { child, trashed } }) => child?.parameters && !child.replaced && !trashed,
+  )
+  const numberOf = ({ workload }: Archived) => workload.child?.name ?? ''
+  const lacking: string[] = []
+  const found = await sideBySide(store, trials, async (trial) => {
+    const files = await locateInput(store, trial.tasks, { path: path.slice(2) })
+    if (!files || trial.workload.state !== 'Succeeded') lacking.push(numberOf(trial))
+    return [numberOf(trial), files]
+  })
+  const names = lacking.sort((a, b) => +a - +b).slice(0, 3)
+  const job = trials[0]?.workload.parent ?? ''
+  const warnings = names.length
+    ? [message('input.trials_lacking', { job, names, count: lacking.length })]
+    : []
+  return found && { ...found, warnings }
+}
+
+async function sideBySide<Part>(
+  store: TemporaryStore,
+  all: readonly Part[],
+  locate: (part: Part) => Promise<[name: string, files: JobFiles | undefined]>,
+): Promise<JobFiles | undefined> {
+  const parts = (await pMap(all, locate, { concurrency: 8 }))
+    .flatMap(([name, files]) => (files ? { name, ...files } : []))
+    .sort((a, b) => comparePaths(a.name, b.name))
+  const [source, ...others] = parts.flatMap(({ sources }) => sources)
+  if (!source) return undefined
   async function* entries(): AsyncGenerator<UnionEntry> {
-    for (const { name, tree, at } of named) {
-      const view = await TreeView.ofOutputs(store, tree)
-      if (path ? !(await view.find(path)) : !tree.files) continue
-      yield { path: name, type: 'directory', mode: 0o755, mtime_us: 0, bytes: 0, task: at }
-      for await (const entry of contentsOf(view, path))
-        yield { ...entry, path: `${name}/${entry.path}`, task: at, holders: tree.holders }
+    let first = 0
+    for (const { name, view, path, sources } of parts) {
+      yield { path: name, type: 'directory', mode: 0o755, mtime_us: 0, bytes: 0, task: first }
+      for await (const entry of contentsOf(view, path)) {
+        const { task = 0, holders = sources[0].tree.holders } = entry as Partial<UnionEntry>
+        yield { ...entry, path: `${name}/${entry.path}`, task: first + task, holders }
+      }
+      first += sources.length
     }
   }
-  const { blobs, tree } = await temporaryTree(store, keyOf(path, named), entries)
-  const view = await TreeView.open(blobs, tree)
-  for await (const _ of view.list('')) return { view, path: '', sources, isCombined: true }
-  return undefined
+  const key = keyOf(parts.map(({ name, path, sources }) => [name, path, sources.map(({ tree }) => tree)]))
+  const { blobs, tree } = await temporaryTree(store, key, entries)
+  return { view: await TreeView.open(blobs, tree), path: '', sources: [source, ...others], isCombined: true }
 }
 
 const keyOf = (...parts: unknown[]) => hash('sha256', JSON.stringify(parts))

@@ -3,9 +3,10 @@
 import { type MetricSummary, previousTag, type Run, type RunJob } from '../../../contract/tracking/run.ts'
 import { usePrefix } from '../../../contract/workload/task-use.ts'
 import { jsonValue } from '../points.ts'
-import { isLength, isSetting, partsOfCommand } from '../settings.ts'
+import { isLength, isSetting, isTotalLength, partsOfCommand } from '../settings.ts'
 import { spellingOf } from '../spelling.ts'
 import type { Connection } from './connection.ts'
+import { loggersOf } from './loggers.ts'
 
 interface Part {
   readonly n: number
@@ -64,16 +65,20 @@ function relationOf(db: Connection, earlier: Part, later: Part): Link['relation'
     ...[earlier.n, later.n],
   )
   const isOther = changed.some(isSetting) || !shared.length
-  // After a retry, a script with several folds goes on with the next one, or repeats the finished one.
-  if (earlier.task === later.task) return isOther ? undefined : 'unsure'
-  if (isOther) return 'changed'
+  const stepsGoOn = shared.some((one) => one.goesOn)
+  if (isOther) return earlier.task === later.task ? undefined : 'changed'
+  // After a retry, a script with several folds goes on with the next one, or repeats the finished one. Files do not say
+  // that they have finished.
+  if (earlier.task === later.task)
+    return stepsGoOn && !Object.values(loggersOf(db, earlier.n)).some(({ status }) => status)
+      ? 'continued'
+      : 'unsure'
+  const keys = db.column<string>("SELECT key FROM fields WHERE run = ? AND kind = 'param'", later.n)
+  if (keys.some(isTotalLength) && changed.some(isLength) && !changed.some(isTotalLength)) return 'changed'
   const before = commandOf(earlier)
   const after = commandOf(later)
   const goesOn =
-    earlier.status !== 'FINISHED' ||
-    changed.some(isLength) ||
-    before.length !== after.length ||
-    shared.some((one) => one.goesOn)
+    earlier.status !== 'FINISHED' || changed.some(isLength) || before.length !== after.length || stepsGoOn
   return goesOn && before.settings === after.settings ? 'continued' : 'unsure'
 }
 

@@ -7,7 +7,7 @@ import {
   type NewRun,
   type RunLogger,
 } from '../../state/tracking/rows.ts'
-import { changedSetting } from '../settings.ts'
+import { changesSetting } from '../settings.ts'
 import { spellingOf } from '../spelling.ts'
 import type { Connection } from './connection.ts'
 
@@ -50,19 +50,18 @@ export const taskRuns = (db: Connection, workload: string, task: string): TaskRu
     .map((row) => ({ ...row, loggers: loggersOf(db, row.n) }))
     .reverse()
 
-/** Returns the first setting that a logger has stored in a run with another value than it has in `params`. */
-export function changedSettingIn(
+/** Returns the settings that a logger has stored in a run with another value than they have in `params`. */
+export function changedSettingsIn(
   db: Connection,
   run: number,
   logger: RunLogger,
   params: ReadonlyMap<string, string>,
-): string | undefined {
+): [key: string, stored: string][] {
   const keys = new SharedKeys(db, run, logger, () => undefined)
-  const stored = params.keys().flatMap((key) => {
-    const value = keys.param(key)
-    return value === undefined ? [] : [[key, value] as const]
+  return [...params].flatMap(([key, value]) => {
+    const stored = keys.param(key) ?? value
+    return changesSetting(key, stored, value) ? [[key, stored]] : []
   })
-  return changedSetting(new Map(stored), params)
 }
 
 /** A run goes on while one of its loggers does, and has failed if one of them has. */

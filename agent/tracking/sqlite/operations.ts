@@ -11,7 +11,7 @@ import { intact, verifiedRows, verifyAll } from './checksums.ts'
 import type { Connection } from './connection.ts'
 import { content } from './content.ts'
 import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
-import { changedSettingIn, taskRuns } from './loggers.ts'
+import { changedSettingsIn, taskRuns } from './loggers.ts'
 import { sampleJoined } from './joined-series.ts'
 import { mediaKeys, mediaOf } from './media.ts'
 import { projectsAfterMove } from './moves.ts'
@@ -146,7 +146,7 @@ const queries = {
   nestedRuns,
   countWorkloadRuns,
   taskRuns,
-  changedSetting: byId(changedSettingIn),
+  changedSettings: byId(changedSettingsIn),
   projectsAfterMove,
   runGroups,
 

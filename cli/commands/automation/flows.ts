@@ -34,6 +34,7 @@ interface SweepOptions extends TemplateRunOptions {
   trials?: number
   parallel?: number
   seed?: number
+  repeatOver?: string
   earlyStopping?: number
   maxGpuHours?: number
   samplerEnvironment?: string
@@ -72,11 +73,15 @@ export function sweepVerb(program: Command, tool: Tool): void {
     )
     .option(
       '--trials <n>',
-      'Number of trials (default: 20, or the whole grid)',
+      'Number of trials (default: 20 for each seed, or the whole grid)',
       integerOption(1, limits.sweepTrials),
     )
     .option('--parallel <n>', 'Maximum number of trials at a time (default: 4)', integerOption(1, 256))
     .option('--seed <n>', 'Seed of the search', integerOption(0, 2 ** 32 - 1))
+    .option(
+      '--repeat-over <name>',
+      'Run each setting with every value of this parameter, and rank by the mean (default in a grid: seed)',
+    )
     .option(
       '--early-stopping <step>',
       'Stop poor trials with ASHA, first at this step of the metric',
@@ -100,6 +105,7 @@ export function sweepVerb(program: Command, tool: Tool): void {
         ...pickFields({ ...options }, ['minimize', 'maximize', 'algorithm', 'trials', 'parallel', 'seed']),
         parameters: options.param,
         max_gpu_hours: options.maxGpuHours,
+        repeat_over: options.repeatOver,
         ...(earlyStopping && { early_stopping: { min_step: earlyStopping } }),
         ...(samplerEnvironment && { sampler: { environment: samplerEnvironment } }),
       }

@@ -93,6 +93,10 @@
   }
 </script>
 
+{#snippet band()}
+  {#if curves.some(({ style }) => style === 'high')}<small>{t.groupHint}</small>{/if}
+{/snippet}
+
 {#snippet tools()}
   <span class="toolbar" style:gap="0.125rem">
     {#if notFinite.size}<Badge tone="warn" title={t.notFinite}>▲ {[...notFinite].join(', ')}</Badge>{/if}
@@ -112,6 +116,7 @@
 
 <div>
   <Chart bind:this={inline} {...shown} label={title} {curves} {tools} height={200} sync={axis} />
+  {@render band()}
   {#if xKey && unplotted}<p class="muted">{t.unplotted(unplotted, xKey)}</p>{/if}
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
   {#if isFull}
@@ -126,6 +131,7 @@
           {tools}
           height={Math.max(210, (innerHeight.current ?? 0) - 280)}
         />
+        {@render band()}
       </div>
       {#snippet actions()}<Button onclick={() => (isFull = false)}>{words.close}</Button>{/snippet}
     </Dialog>

@@ -33,10 +33,7 @@
       </div>
     {/snippet}
   </ShowMore>
-  <small>
-    {#if group}{t.groupHint}{/if}
-    {t.zoomHint}
-  </small>
+  <small>{t.zoomHint}</small>
 {/if}
 {#if values.length && charts.length}<h3>{t.values}</h3>{/if}
 {#if values.length && subjects.length === 1}

@@ -19,7 +19,7 @@
   import { stateOrder } from '../experiments/experiments.ts'
   import RetryButtons from './RetryButtons.svelte'
   import SweepResults from './SweepResults.svelte'
-  import { ranked, valueText } from './trials.ts'
+  import { meanText, ranked, valueText } from './trials.ts'
 
   /** Shows the steps of a pipeline or the trials of a sweep. */
   const { experiment }: { experiment: Experiment } = $props()
@@ -58,6 +58,9 @@
             end: true,
           },
         ]
+      : []),
+    ...(sweep?.objective && sweep.repeat_over
+      ? [{ key: 'mean', title: t.overSeeds(sweep.repeat_over), text: meanText, end: true }]
       : []),
     ...(sweep
       ? Object.keys(sweep.parameters).map(parameterColumn)

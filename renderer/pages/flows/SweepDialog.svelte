@@ -21,6 +21,7 @@
     trials: '',
     parallel: '4',
     hours: '',
+    seeds: '',
   })
   let stopsEarly = $state(false)
   let code: DialogCodeField
@@ -42,6 +43,7 @@
       optional: true,
       example: search.algorithm === 'grid' ? '' : '20',
     },
+    seeds: { label: t.repeatOver, at: '/sweep/repeat_over', optional: true, example: 'seed' },
     parallel: { label: t.parallel, at: '/sweep/parallel' },
     hours: { label: t.gpuHours, at: '/sweep/max_gpu_hours', optional: true },
   })
@@ -58,6 +60,7 @@
         [search.goal]: search.metric.trim() || undefined,
         algorithm: search.algorithm,
         trials: numberOf(search.trials),
+        repeat_over: search.seeds.trim() || undefined,
         parallel: numberOf(search.parallel),
         max_gpu_hours: numberOf(search.hours),
         early_stopping: stopsEarly || undefined,

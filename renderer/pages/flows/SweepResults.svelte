@@ -18,12 +18,12 @@
   import { maxCompared } from '../compare/chosen.ts'
   import { loadSharedMetrics } from '../runs/shared-metrics.ts'
   import { labelled, metricKeysOf, type Subject } from '../runs/subjects.ts'
-  import { trialSubject, valueText } from './trials.ts'
+  import { meanText, trialSubject, valueText } from './trials.ts'
 
   /** `trials` has the best one first. */
   const { experiment, trials }: { experiment: Experiment; trials: readonly Child[] } = $props()
   const { api, login } = getConsole()
-  const { objective, parameters } = $derived(experiment.spec.sweep!)
+  const { objective, parameters, repeat_over } = $derived(experiment.spec.sweep!)
   const best = $derived(trials.find(({ id }) => id === experiment.progress?.result))
   const subjects = $derived(
     labelled(trials.filter((one) => one.started_at).map((one) => trialSubject(experiment, one))),
@@ -62,6 +62,12 @@
         <dt>{t.trial}</dt>
         <dd><a href={href('experiment', { id: best.id })}>{t.trialName(best.name)}</a></dd>
       </div>
+      {#if repeat_over}
+        <div>
+          <dt>{t.overSeeds(repeat_over)}</dt>
+          <dd>{meanText(best)}</dd>
+        </div>
+      {/if}
       {#each Object.entries({ [objective.metric]: best.value, ...best.parameters }) as [key, value] (key)}
         <div>
           <dt>{key}</dt>

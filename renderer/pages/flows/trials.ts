@@ -1,6 +1,7 @@
 import type { Experiment } from '../../../contract/api/objects.ts'
 import type { Child } from '../../../contract/flows/children.ts'
 import type { Scalar } from '../../../contract/flows/placeholders.ts'
+import { rankTrials } from '../../../contract/flows/ranking.ts'
 import type { Sweep } from '../../../contract/flows/sweep.ts'
 import { href } from '../../app/routes.ts'
 import { t } from '../../messages/flows.ts'
@@ -10,13 +11,15 @@ import type { Subject } from '../runs/subjects.ts'
 export const valueText = (value: Scalar = unknown): string =>
   typeof value === 'number' && !Number.isInteger(value) ? figure(value) : String(value)
 
-/** Returns the trials among a sweep's children. Those that succeeded come first, in the order of their results. */
-export function ranked(children: readonly Child[], { objective }: Sweep): Child[] {
-  const sign = objective?.goal === 'maximize' ? -1 : 1
-  const cost = ({ state, value }: Child) =>
-    state === 'Succeeded' && value !== undefined ? sign * value : Number.MAX_VALUE
-  return children.filter(({ parameters }) => parameters).sort((a, b) => cost(a) - cost(b))
-}
+/** Returns the trials among a sweep's children, with the best first. */
+export const ranked = (children: readonly Child[], sweep: Sweep): Child[] =>
+  rankTrials(
+    sweep,
+    children.filter(({ parameters }) => parameters),
+  ).map(({ trial }) => trial)
+
+export const meanText = ({ over_seeds: all }: Child): string =>
+  all ? `${figure(all.mean)} ± ${figure(all.std)} (n = ${all.count})` : unknown
 
 /** Returns a trial as charts need it. Its only metric is its result. */
 export function trialSubject({ owner, spec }: Experiment, trial: Child): Subject {

@@ -30,6 +30,18 @@ class Destination:
         self._steps: dict[str, int] = {}
         self._given: set[str] = set()
         self._stored_steps: dict[str, int] | None = None
+        self.has_new_parameters = False
+        self.changed_parameter: str | None = None
+
+    def check_parameters(self) -> None:
+        """Raises SubmarineError once if a parameter was refused, because the next metrics belong to another training."""
+        if self.has_new_parameters:
+            self.has_new_parameters = False
+            fields.wait(time.monotonic() + 2)
+        key, self.changed_parameter = self.changed_parameter, None
+        if key is not None:
+            advice = "Start a run for each training with `with submarine.start_run(NAME):`, or log the value as a tag."
+            raise SubmarineError("conflict", f"This run has another value for the parameter {key!r}. {advice}")
 
     def next_step(self, key: str, step: SupportsInt | None) -> int:
         """Returns `step`, or else the step after the key's previous one."""
@@ -93,6 +105,7 @@ def _body_of(run: Destination, entries: list[Entry]) -> dict[str, Any]:
         elif kind == "tag":
             body["tags"][key] = value
         elif body["params"].setdefault(key, value) != value:
+            run.changed_parameter = key
             report_loss(f"parameter {key!r}", "The value of a parameter cannot be changed.")
     return body
 
@@ -107,6 +120,8 @@ def _send_to_run(run: Destination, entries: list[Entry]) -> None:
         if error.status in (0, 401, 403, 404, 507):
             return report_loss("to the run", error)
         if len(keys) == 1:
+            if entries[0].kind == "parameter" and str(error).startswith("Parameter"):
+                run.changed_parameter = entries[0].key
             return report_loss(f"{entries[0].kind} {entries[0].key!r}", error)
         # The cluster rejects a whole batch for one bad key.
         for half in set(keys[: len(keys) // 2]), set(keys[len(keys) // 2 :]):

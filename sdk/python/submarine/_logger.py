@@ -1,4 +1,4 @@
-"""The functions that training code calls. They warn instead of raising, and leave the network to other threads."""
+"""The functions that training code calls. They warn if data is lost, and leave the network to other threads."""
 
 from __future__ import annotations
 
@@ -41,8 +41,9 @@ class RunLogger(ABC):
         """Logs a number, or an array or tensor with one element. NaN and the infinities are retained.
 
         `step` defaults to the key's previous step in this process plus one. It starts at 0, or where the job's last
-        attempt ended.
+        attempt ended. Raises SubmarineError if the script has tried to change a parameter of the run.
         """
+        self._check_parameters()
         with guarded(f"metric {key!r}"):
             if run := self._destination():
                 key, number = _checked_key(key), _formats.metric_value(value)
@@ -50,6 +51,7 @@ class RunLogger(ABC):
 
     def log_metrics(self, metrics: Mapping[str, SupportsFloat], step: SupportsInt | None = None) -> None:
         """Logs several metrics, like `log_metric`."""
+        self._check_parameters()
         with guarded("metrics"):
             for key, value in _formats.flatten(metrics):
                 self.log_metric(key, value, step)
@@ -59,6 +61,7 @@ class RunLogger(ABC):
         with guarded(f"parameter {key!r}"):
             if run := self._destination():
                 fields.put(Entry(run, "parameter", _checked_key(key), _formats.text_value(value)[:6000]))
+                run.has_new_parameters = True
 
     def log_params(self, params: object) -> None:
         """Logs a mapping, a dataclass or argparse's result. The keys of nested mappings are joined with dots."""
@@ -100,6 +103,13 @@ class RunLogger(ABC):
         """
         with guarded(f"model {registered_model_name or path}"):
             self._upload(path, lambda target: _formats.write_model(model, example_input, target), registered_model_name)
+
+    def _check_parameters(self) -> None:
+        run = None
+        with guarded("metrics"):
+            run = self._destination()
+        if run:
+            run.check_parameters()
 
     def _upload(self, path: str, write: Callable[[Path], object], model: str | None = None) -> None:
         if run := self._destination():

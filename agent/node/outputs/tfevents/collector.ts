@@ -1,5 +1,5 @@
 import { failedWith, ProblemError } from '../../../../contract/index.ts'
-import { parentOf } from '../../../../contract/trees/path.ts'
+import { nameOf, parentOf } from '../../../../contract/trees/path.ts'
 import { pause, unlessAborted } from '../../../store/peer-io.ts'
 import { timeLimited } from '../../../time/time-limit.ts'
 import { period } from '../../../time/time-scale.ts'
@@ -7,6 +7,7 @@ import type { InlineEntry } from '../../../tracking/media.ts'
 import type { Attempt } from '../../attempt/attempt.ts'
 import type { RunnerContext, TaskTracking, Scalar } from '../../attempt/context.ts'
 import { appendNotes } from '../../attempt/notes.ts'
+import { type CsvLog, hyperparametersOf, lightningLog, readWindow } from './csv-logs.ts'
 import { EventFiles, eventFilesPerTask } from './files.ts'
 import { MediaCollector } from './media-collector.ts'
 import { readRecords } from './records.ts'
@@ -19,7 +20,7 @@ const mostNotes = 10
 
 type Context = Pick<RunnerContext, 'folders' | 'streams' | 'log' | 'timing'>
 
-/** Copies the scalars and media in an attempt's event files to its runs. After a restart it reads them again, which adds nothing. */
+/** Copies the scalars and media in an attempt's event files and CSV logs to its runs. After a restart it reads them again, which adds nothing. */
 export class EventCollector {
   readonly #attempt: Attempt
   readonly #context: Context
@@ -34,15 +35,19 @@ export class EventCollector {
   #tagCount = 0
   /** How many more series may be rolled back. Rollbacks use no quota, so each stored point pays for one. */
   #rewindsLeft = 10 * mostTags
+  readonly #csvStarted = new Set<string>()
   readonly #noted = new Set<string>()
 
   constructor(attempt: Attempt, context: Context, tracking: TaskTracking) {
     this.#attempt = attempt
     this.#context = context
     this.#tracking = tracking
+    const firstStart = attempt.task.past?.[0]?.started_at ?? attempt.record.startedAt
     this.#files = new EventFiles(
       context.folders.of(attempt.task.id, attempt.task.attempt),
       attempt.workload.spec,
+      // A script can write its first file before its start is recorded.
+      attempt.workload.spec.resume ? (firstStart ? Date.parse(firstStart) - 1000 : Date.now()) : 0,
     )
     this.#media = new MediaCollector(this.#files, {
       store: (...args) => this.#storeMedia(...args),
@@ -113,6 +118,47 @@ export class EventCollector {
 
   async #readAll(signal: AbortSignal): Promise<void> {
     for (const path of this.#files.sizes.keys()) while (await this.#readMore(path, signal));
+    for (const [path, log] of this.#files.csvLogs) if (!log.isOther) await this.#readCsv(path, log, signal)
+  }
+
+  /** The lines have no times, so they get that of the file's last change. Its first line gets that of its creation. */
+  async #readCsv(path: string, log: CsvLog, signal: AbortSignal): Promise<void> {
+    const opened = await this.#files.openAny(path)
+    if (!opened) return
+    await using file = opened.file
+    const { birthtimeMs, mtimeMs } = opened.stats
+    const attempt = this.#attempt
+    const store = async (values: Omit<Scalar, 'time'>[]) => {
+      if (!values.length) return
+      const isFirst = !this.#csvStarted.has(path)
+      const createdAt = Math.min(birthtimeMs || mtimeMs, mtimeMs)
+      const points = values.map(({ key, value, step }, at) => {
+        return { key: printable(key), value, step, time: Math.round(isFirst && !at ? createdAt : mtimeMs) }
+      })
+      const isLightning = nameOf(path) === lightningLog
+      const params = isFirst && isLightning ? await this.#hyperparametersIn(parentOf(path)) : undefined
+      if (attempt.record.csvLog === undefined) await attempt.remember({ csvLog: path })
+      const name = (isLightning ? parentOf(path) : path).replace(/^\w+\//, '')
+      const part = path === attempt.record.csvLog ? undefined : printable(name)
+      for (let at = 0; at < points.length; at += pointsPerWrite) {
+        const some = points.slice(at, at + pointsPerWrite)
+        const written = this.#tracking.log(attempt.task, some, part, at ? undefined : params, 'csv')
+        await unlessAborted(written, signal).catch((error: unknown) =>
+          this.#note(`Failed to store values from /${path}: ${refusalOf(error)}`),
+        )
+        signal.throwIfAborted()
+      }
+      this.#csvStarted.add(path)
+    }
+    while (await log.readMore(file, store)) signal.throwIfAborted()
+  }
+
+  async #hyperparametersIn(directory: string): Promise<Record<string, string> | undefined> {
+    await using file = (await this.#files.openAny(`${directory}/hparams.yaml`))?.file
+    const params = file ? hyperparametersOf(await readWindow(file, 0)) : []
+    return params.length
+      ? Object.fromEntries(params.map(([key, value]) => [printable(key), value]))
+      : undefined
   }
 
   /** Stores the next records of a file. Returns whether more may follow. */

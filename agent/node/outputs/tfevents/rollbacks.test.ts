@@ -27,7 +27,9 @@ async function cluster() {
   /** Runs a new collector, as a retry or a restarted agent does. Returns the curves as "STEP:VALUE …" by tag. */
   async function collect(events: Events, { isLive = false, startMs = 0, tickMs = 1 } = {}) {
     const { folder, collector, log, rewind, notes } = await collectorRig()
-    log.mockImplementation((_, points, part) => api.runs.logForTask(task, points, part, undefined, true))
+    log.mockImplementation((_, points, part) =>
+      api.runs.logForTask(task, points, part, undefined, 'tensorboard'),
+    )
     rewind.mockImplementation((_, ...rest) => api.runs.rewindForTask(task, ...rest))
     for (const [at, line] of events.entries()) {
       const [writer, ...event] = line.split(' ')
