@@ -87,7 +87,7 @@ async function bundle(
       ssr: true,
       outDir,
       emptyOutDir: false,
-      target: standalone ? 'node22' : 'node26',
+      target: 'node26',
       minify: false,
       rolldownOptions: {
         checks: { pluginTimings: false },

@@ -42,6 +42,6 @@ export const programs: Readonly<Record<string, string>> = {
   // Clients.
   electron: 'Electron 41.1.0',
   install: 'PowerShell 7 on Linux',
-  platforms: 'Wine with Node.js 22.15.0, qemu-user for arm64',
+  platforms: 'Wine 10 with Node.js 26.15.0, qemu-user for arm64',
   'submarine-v1': 'apache-submarine 0.8.0',
 }

@@ -13,12 +13,27 @@ const cache = path.join(import.meta.dirname, '../../node_modules/.cache/python')
 export const pythonEnvironment = (...requirements: string[]): string | undefined =>
   install(requirements, (directory) => run('python3', ['-m', 'venv', '--clear', directory]))
 
-/** Like `pythonEnvironment`, with conda-forge's Python 3.11, for old clients that have no builds for a current Python. */
-export const oldPythonEnvironment = (...requirements: string[]): string | undefined =>
-  install(requirements, (directory) => createCondaEnvironment(directory, ['python=3.11', 'pip']))
+/** Like `pythonEnvironment`, with a Python from conda-forge. */
+export const condaPythonEnvironment = (version: string, requirements: string[]): string | undefined =>
+  install(
+    requirements,
+    (directory) => createCondaEnvironment(directory, [`python=${version}`, 'pip']),
+    version,
+  )
 
-function install(requirements: string[], create: (directory: string) => boolean): string | undefined {
-  const id = createHash('sha256').update(requirements.join('\n')).digest('hex').slice(0, 16)
+/** For old clients that have no builds for a current Python. */
+export const oldPythonEnvironment = (...requirements: string[]): string | undefined =>
+  condaPythonEnvironment('3.11', requirements)
+
+function install(
+  requirements: string[],
+  create: (directory: string) => boolean,
+  version = '',
+): string | undefined {
+  const id = createHash('sha256')
+    .update(version + requirements.join('\n'))
+    .digest('hex')
+    .slice(0, 16)
   const directory = path.join(cache, id)
   const bin = path.join(directory, 'bin')
   // Written last, so that an interrupted installation is repeated.

@@ -264,10 +264,11 @@ describe('sweeps', () => {
 
     it("tells Optuna's sampler the mean of each setting", async () => {
       await sweep({ ...seeds, algorithm: 'tpe', repeat_over: 'seed', trials: 6, parallel: 1 }, command)
-      const id = await start('sampler')
+      await eventually(children).toMatchObject([{ name: 'sampler' }])
+      const id = (await children())[0]?.id ?? ''
       const sampler = { kind: 'task', workload: id, task: `${id}-worker-0`, attempt: 1 } as const
       const [role] = Object.values((await get(id)).spec.roles)
-      const { trials, parameters } = JSON.parse(role?.command?.at(-1) ?? '') as Sweep
+      const { trials, parameters } = JSON.parse(role?.command.at(-1) ?? '') as Sweep
       expect([trials, Object.keys(parameters)]).toEqual([2, ['x']])
       await services.flows.sample(sampler, { number: 0, parameters: { x: 'b' } })
       for (const [trial, loss] of [1, 2, 6].entries()) await complete(String(trial), { loss })

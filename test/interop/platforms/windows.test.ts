@@ -40,7 +40,7 @@ save steps/100/best.pt weights; ln -s 100 steps/latest
 save locked/config "$1"; chmod 444 locked/config
 echo written; sleep "$2"`
 
-const programs = allOf(needs.engine, commands('wine'), outside(!!powershell, 'micromamba and conda-forge'))
+const programs = allOf(needs.engine, commands('apt-get'), outside(!!powershell, 'micromamba and conda-forge'))
 
 describe('the CLI under Wine', programs, () => {
   const cleanup = new AsyncDisposableStack()
