@@ -37,3 +37,18 @@ test(
     expect(notes).toEqual([expect.stringMatching(/output\/corrupt\/.* is corrupt/)])
   },
 )
+
+test(
+  "reads from Lightning's CSVLogger what the trainer has logged",
+  { ...commands('micromamba'), timeout: 1_200_000 },
+  async () => {
+    const { folder, collector, points, log } = await collectorRig()
+    const script = path.join(import.meta.dirname, 'tensorboard/write_csv.py')
+    const { stdout } = await exec(`${trainersPrefix()}/bin/python`, [script], { cwd: folder.output })
+    await collector.finish(new AbortController().signal)
+    const logged = JSON.parse(stdout) as [key: string, step: number, value: number][]
+    expect(new Set(logged.map(([key]) => key))).toEqual(new Set(['epoch', 'loss', 'val/loss']))
+    expect(points.map(({ key, step, value }) => [key, step, value]).sort()).toEqual(logged.sort())
+    expect(log.mock.calls[0]?.[3]).toEqual({ lr: '0.01', name: 'a: b' })
+  },
+)

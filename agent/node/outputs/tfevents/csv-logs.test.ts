@@ -46,6 +46,14 @@ it("gives each of Keras' logs a run, and skips cells that are not numbers", asyn
   expect(await read()).toEqual(['loss 0 2.5', 'loss 1 -Infinity', 'val_loss 1 3', 'fold_1.csv loss 0 7'])
 })
 
+it('follows a header that is written again (keras#4426, DeepLabCut#3179), and a file that is (rf-detr#1325)', async () => {
+  const { write, read } = await rig()
+  await write('metrics.csv', 'loss,step\r\n5,0\r\nstep,acc\r\n1,0.5\r\n')
+  expect(await read()).toEqual(['loss 0 5', 'acc 1 0.5'])
+  await write('metrics.csv', 'loss,step\r\n4,2\r\n3,3\r\n2,4\r\n1,5\r\n0,6\r\n')
+  expect(await read()).toEqual(['loss 2 4', 'loss 3 3', 'loss 4 2', 'loss 5 1', 'loss 6 0'])
+})
+
 it('reads a log that is longer than one window', async () => {
   const { write, read } = await rig()
   const rows = Array.from({ length: 20_000 }, (_, step) => `${step / 8},${step}\r\n`)

@@ -74,17 +74,21 @@ export class CsvLog {
     if (!offset) this.#header = headerOf(this.#name, lines.subarray(0, start))
     this.isOther = !this.#header
     if (!this.#header) return false
-    const { delimiter, columns, stepAt } = this.#header
-    await store(
-      rowsOf(lines.subarray(start), delimiter).flatMap((cells) => {
-        const step = numberOf(cells[stepAt] ?? '') ?? NaN
-        if (!Number.isSafeInteger(step) || cells.length !== columns.length) return []
-        return columns.flatMap((key, at) => {
-          const value = numberOf(cells[at] ?? '')
-          return at === stepAt || !key || value === undefined ? [] : { key, value, step }
-        })
-      }),
-    )
+    let header = this.#header
+    const stepName = header.columns[header.stepAt] ?? ''
+    const values = rowsOf(lines.subarray(start), header.delimiter).flatMap((cells) => {
+      // A script that appends can write its header again, with other columns.
+      if (cells.includes(stepName)) header = { ...header, columns: cells, stepAt: cells.indexOf(stepName) }
+      const { columns, stepAt } = header
+      const step = numberOf(cells[stepAt] ?? '') ?? NaN
+      if (!Number.isSafeInteger(step) || cells.length !== columns.length) return []
+      return columns.flatMap((key, at) => {
+        const value = numberOf(cells[at] ?? '')
+        return at === stepAt || !key || value === undefined ? [] : { key, value, step }
+      })
+    })
+    await store(values)
+    this.#header = header
     this.#offset = offset + lines.length
     this.#tail = Buffer.from(lines.subarray(-1024))
     return true
