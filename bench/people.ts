@@ -1,9 +1,10 @@
 import { TokenReader } from '../agent/api/access/actors.ts'
-import { workloadTarget, mayRead } from '../agent/api/access/authorize.ts'
+import { mayRead } from '../agent/api/access/authorize.ts'
 import { World } from '../agent/api/testing/world.ts'
 import { permits } from '../contract/api/permission.ts'
 import { Lab, password } from '../test/cluster/lab.ts'
 import { type Row, row } from './report.ts'
+import { workloadTarget } from '../agent/state/workloads/access.ts'
 
 export interface PeopleOptions {
   readonly signIns: number
@@ -80,7 +81,7 @@ export async function checkRows({ people, teams, experiments, checks }: PeopleOp
     const check = (at: number) => {
       const actor = reader.read(state, tokens[at % tokens.length] ?? '')
       const workload = rows[(at * 31) % rows.length]
-      return actor && workload ? permits(actor, 'experiment:stop', workloadTarget(workload)) : false
+      return actor && workload ? permits(actor, 'experiment:stop', workloadTarget(state, workload)) : false
     }
     for (let at = 0; at < 10_000; at++) check(at)
     // Of the processor's time, which other work on the machine does not change.
@@ -91,7 +92,7 @@ export async function checkRows({ people, teams, experiments, checks }: PeopleOp
     const actor = reader.read(state, tokens[0] ?? '')
     const lists = Array.from({ length: 50 }, () => {
       const from = performance.now()
-      if (!actor || rows.filter((one) => mayRead(actor, one)).length === 0) throw new Error('nothing is seen')
+      if (!actor || rows.filter((one) => mayRead(state, actor, one)).length === 0) throw new Error('nothing is seen')
       return performance.now() - from
     })
     return [

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import {
   type Actor,
   invalidField,
@@ -21,6 +22,7 @@ import { authorize, mayRead } from './access/authorize.ts'
 import { teamsOf } from './access/actors.ts'
 import { liveSeenBy, mayReadEvent, nodeSeenBy } from './access/redact.ts'
 import { eventSeenBy } from './access/log-quotes.ts'
+import { jobLabelsFor, jobSharesByLabel } from '../state/workloads/access.ts'
 
 type WatchDeps = Pick<ServiceDeps, 'cluster' | 'features'>
 
@@ -357,7 +359,7 @@ function seenBy(actor: Actor, change: Change): Change | undefined {
   if (change.kind === 'node') return permits(actor, 'node:read') ? change : undefined
   if (change.kind === 'event') return mayReadEvent(actor, change.state, change.event) ? change : undefined
   return change.kind === 'experiment'
-    ? visibleChange(change, (row) => mayRead(actor, row))
+    ? visibleChange(change, (row) => mayRead(change.state, actor, row))
     : visibleChange(change, (row) => permits(actor, `${row.kind}:read`, resourceTarget(row)))
 }
 
@@ -372,11 +374,16 @@ function visibleChange<C extends Change & { row: object; was?: C['row'] }>(
   return saw ? { ...change, type: 'DELETED', row: was } : undefined
 }
 
-/** Returns the users whose role or team memberships changed. */
+/** Returns the users whose role, team memberships or access to the jobs of a project changed. */
 function moved(before: State, after: State): string[] {
-  if (before.teams === after.teams && before.users === after.users) return []
-  const standing = (state: State, name: string) =>
-    JSON.stringify([state.users.get(name)?.role, teamsOf(state, name)])
+  const hasSameUsers = before.teams === after.teams && before.users === after.users
+  if (hasSameUsers && isDeepStrictEqual(jobSharesByLabel(before), jobSharesByLabel(after))) return []
+  function standing(state: State, name: string): string {
+    const teams = teamsOf(state, name)
+    const subjects = [`user:${name}`, ...Object.keys(teams ?? {}).map((team) => `team:${team}`)]
+    const jobs = jobLabelsFor(state, subjects).map((label) => [label, jobSharesByLabel(state).get(label)])
+    return JSON.stringify([state.users.get(name)?.role, teams, jobs])
+  }
   return [...after.users.keys()].filter((name) => standing(before, name) !== standing(after, name))
 }
 

@@ -18,6 +18,7 @@ import { storageHandlers } from '../kinds/storage/handlers.ts'
 import { templateHandlers } from '../kinds/template/handlers.ts'
 import { volumeHandlers } from '../kinds/volume/handlers.ts'
 import type { Services } from './services.ts'
+import { handoverHandlers } from '../kinds/handover/handlers.ts'
 
 /** Returns a handler for every route. The compiler reports a route that has none. */
 export const createHandlers = (services: Services, gateway: GatewayListener): Handlers => ({
@@ -33,7 +34,7 @@ export const createHandlers = (services: Services, gateway: GatewayListener): Ha
   ...endpointHandlers(services.endpoints, services.servingRuntimes, services.usage),
   ...environmentHandlers(services.builds, services.environmentDefaults),
   ...flowHandlers(services.flows),
-  'handovers.create': ({ actor, body }) => services.handovers.create(actor, body),
+  ...handoverHandlers(services.handovers, services.offers),
   ...mirrorHandlers(services.mirror),
   ...modelHandlers(services.models, services.hubImports),
   ...notebookHandlers(

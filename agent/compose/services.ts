@@ -42,6 +42,7 @@ import { TemplateService } from '../kinds/template/service.ts'
 import { VolumeService } from '../kinds/volume/service.ts'
 import { createDeletion } from './deletion.ts'
 import { HandoverService } from '../kinds/handover/service.ts'
+import { OfferService } from '../kinds/handover/offers.ts'
 
 export type Services = ReturnType<typeof createServices>
 
@@ -75,6 +76,7 @@ export function createServices(given: ServiceDeps) {
   const hubImports = new HubImports(deps, core, mirror)
   const resources = <K extends KindName>(kind: K) =>
     (byKind[kind] ?? new ResourceService(deps, kind)) as ResourceService<K>
+  const handovers = new HandoverService(deps)
   return {
     ...core,
     ...createDeletion(deps, core, resources, models),
@@ -98,7 +100,8 @@ export function createServices(given: ServiceDeps) {
       sweep: sweepDriver(deps),
     }),
     models,
-    handovers: new HandoverService(deps),
+    handovers,
+    offers: new OfferService(deps, handovers),
     hubImports,
     mirror,
     mlflow: { deps, runs, runQueries, runFiles, models },

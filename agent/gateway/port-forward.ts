@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { portForwardProtocol } from '../../contract/api/port-forward.ts'
 import { type Actor, actorName, isFinal, limits, permits, ProblemError } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
-import { authorize, workloadTarget } from '../api/access/authorize.ts'
+import { authorize } from '../api/access/authorize.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import type { AuditService } from '../api/cluster/audit.ts'
 import { withOrigin } from '../cluster-interface/origin.ts'
@@ -13,6 +13,7 @@ import { splice } from '../peers/tunnel.ts'
 import type { TaskRow } from '../state/state.ts'
 import type { Connect } from './connect.ts'
 import { markAuthenticated } from '../net/paced-connection.ts'
+import { workloadTarget } from '../state/workloads/access.ts'
 
 export interface PortForwardDeps {
   readonly cluster: Pick<Cluster, 'state'>
@@ -100,7 +101,7 @@ export class PortForwards {
     const { tasks, workloads } = this.#deps.cluster.state()
     const task = tasks.get(id)
     const row = workloads.get(task?.workload ?? '')
-    const target = row && workloadTarget(row)
+    const target = row && workloadTarget(this.#deps.cluster.state(), row)
     if (actor.kind === 'anonymous') throw new ProblemError('unauthenticated')
     const isVisible = permits(actor, 'experiment:read', target) || permits(actor, 'experiment:exec', target)
     if (!task || !target || !isVisible) throw new ProblemError('not_found', `Task ${id} not found.`)

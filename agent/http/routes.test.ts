@@ -100,6 +100,8 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'me.set_password': { old: 'not this one', new: 'a long new one' },
   'teams.put': { description: 'sees', groups: ['cn=vision'] },
   'handovers.create': { kind: 'user', ref: 'bea', to: 'user:admin', dry_run: true },
+  'projects.offer': { to: 'bea', dry_run: true },
+  'projects.accept_offer': { dry_run: true },
   'teams.set_member': { role: 'viewer' },
   'tokens.create': { name: 'ci', scopes: ['experiment:*'] },
   'experiments.share': { visibility: 'everyone', shares: [{ with: 'user:bea', level: 'run' }] },

@@ -9,6 +9,7 @@ import type { NotificationCommand } from './notification/commands.ts'
 import type { ScheduleCommand } from './schedule/commands.ts'
 import type { VolumeCommand } from './volume/commands.ts'
 import type { HandoverCommand } from './handover/commands.ts'
+import type { ProjectCommand } from './project/commands.ts'
 
 /** The commands that kinds add to those of the core. */
 export type KindCommand =
@@ -21,5 +22,6 @@ export type KindCommand =
   | ModelCommand
   | NotebookCommand
   | NotificationCommand
+  | ProjectCommand
   | ScheduleCommand
   | VolumeCommand

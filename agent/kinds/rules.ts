@@ -11,6 +11,7 @@ import { notificationRules } from './notification/rules.ts'
 import { scheduleRules } from './schedule/rules.ts'
 import { volumeRules } from './volume/rules.ts'
 import { handoverRules } from './handover/rules.ts'
+import { projectRules } from './project/rules.ts'
 
 /** The rules of every kind. The compiler reports a command that has none. */
 export const kindRules: Rules<KindCommand> = {
@@ -23,6 +24,7 @@ export const kindRules: Rules<KindCommand> = {
   ...modelRules,
   ...notebookRules,
   ...notificationRules,
+  ...projectRules,
   ...scheduleRules,
   ...volumeRules,
 }

@@ -20,6 +20,6 @@ export interface KindCommand<K extends KindName> {
   details?(resource: ResourceOf<K>): string
   /** Returns a line to print below the table of `list`. */
   listFooter?(client: Client): Promise<string>
-  /** Adds `set` and any other verbs of this kind, which may replace `get` and `delete`. `show` prints a resource in the requested format. */
+  /** Adds `set` and any other verbs of this kind, which may replace `get`, `share` and `delete`. `show` prints a resource in the requested format. */
   addVerbs(group: Command, tool: Tool, show: (resource: ResourceOf<K>, options: CommonOptions) => void): void
 }

@@ -59,7 +59,7 @@ export function resourceVerbs(
           showAll(await api(connection).versions(ref, consistencyOf(options)), options),
         ),
       )
-  shareOptions(
+  if (lacks('share')) shareOptions(
     verb(group, 'share', `Change who can access ${one}`).argument('<name>', name),
     shareLevels,
   ).action((ref: string, options: ShareOptions) => {

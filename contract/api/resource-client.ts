@@ -1,6 +1,6 @@
 import type { Kind, KindName, ResourceOf } from '../kinds/index.ts'
 import type { CallInput, CallOutput, Client } from './client.ts'
-import type { Sharing } from './sharing.ts'
+import type { ProjectSharing } from '../kinds/project.ts'
 
 type Page<K extends KindName> = Omit<CallOutput<'secrets.list'>, 'items'> & { items: ResourceOf<K>[] }
 type ReadQuery = CallInput<'secrets.get'>['query']
@@ -20,7 +20,7 @@ export function resourceClient<K extends KindName>(
     get: (ref: string, query?: ReadQuery) => call<ResourceOf<K>>('get', ref, { query }),
     versions: (ref: string, query?: ReadQuery) =>
       call<{ items: ResourceOf<K>[] }>('versions', ref, { query }),
-    share: (ref: string, body: Sharing) => call<ResourceOf<K>>('share', ref, { body }),
+    share: (ref: string, body: ProjectSharing) => call<ResourceOf<K>>('share', ref, { body }),
     delete: (ref: string) => call<void>('delete', ref, {}),
   }
 }

@@ -60,6 +60,7 @@ import { doctorRoutes } from './routes/doctor.ts'
 import { Replication } from '../cluster/data.ts'
 import { deletionRoutes } from './routes/deletion.ts'
 import { handoverRoutes } from './routes/handover.ts'
+import { refPattern } from '../kinds/define.ts'
 
 export const routes = {
   'version.get': { method: 'GET', path: '/version', summary: 'Get the agent version and the CA fingerprint', access: 'public', status: 200, reply: Version, problems: [] },
@@ -106,8 +107,8 @@ export const routes = {
   },
   'experiments.list': {
     method: 'GET', path: '/experiments', summary: 'List experiment summaries, newest first. A page may be short; continue with its token', access: 'experiment:read',
-    query: z.object({ ...page, ...consistency, state: z.enum(runStates).optional(), active: flag.describe('Return only pending and running experiments.'), top_level: flag.describe('Leave out the steps of pipelines and the trials of sweeps.'), unsaved: flag.describe('Return only experiments with unsaved files.'), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), search: z.string().max(200).optional().describe('Return only experiments whose name, ID, owner or tags contain every word.') }),
-    status: 200, reply: pageOf(ExperimentSummary), problems: [],
+    query: z.object({ ...page, ...consistency, state: z.enum(runStates).optional(), active: flag.describe('Return only pending and running experiments.'), top_level: flag.describe('Leave out the steps of pipelines and the trials of sweeps.'), unsaved: flag.describe('Return only experiments with unsaved files.'), owner: z.string().max(63).optional(), name: z.string().max(63).optional(), project: z.string().regex(refPattern, 'expected NAME or OWNER/NAME').optional().describe('Return only the experiments in this project.'), search: z.string().max(200).optional().describe('Return only experiments whose name, ID, owner or tags contain every word.') }),
+    status: 200, reply: pageOf(ExperimentSummary), problems: ['not_found'],
   },
   'experiments.get': { method: 'GET', path: '/experiments/{experiment}', summary: 'Get an experiment with its tasks', access: 'experiment:read', query: z.object(consistency), status: 200, reply: Experiment, problems: ['not_found'] },
   'experiments.edit': { method: 'PATCH', path: '/experiments/{experiment}', summary: 'Update the description, tags and pin of an experiment, or the resources, time limit, priority and queue of a pending job (RFC 7396 merge patch)', access: 'experiment:edit', body: ExperimentPatch, status: 200, reply: Experiment, problems: ['storage_quota_exceeded', 'invalid_spec', 'never_fits', 'rate_limited', 'not_found', 'conflict', 'precondition_failed', 'busy', 'outcome_unknown'] },

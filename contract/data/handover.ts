@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { Reason } from '../api/reason.ts'
 import { Name } from '../grammar/text.ts'
 import { kindNames } from '../kinds/index.ts'
+import { JobScope } from '../kinds/project.ts'
 
 export const handoverKinds = ['user', 'team', 'experiment', ...kindNames] as const
 
@@ -27,6 +28,17 @@ export const HandoverRequest = z
   })
   .meta({ id: 'HandoverRequest' })
 export type HandoverRequest = z.output<typeof HandoverRequest>
+
+export const OfferAcceptance = HandoverRequest.pick({ force: true, dry_run: true, digest: true }).meta({ id: 'OfferAcceptance' })
+export type OfferAcceptance = z.output<typeof OfferAcceptance>
+
+export const OfferRequest = HandoverRequest.pick({ dry_run: true, digest: true })
+  .extend({
+    to: Name.describe('The user who can accept the project. They get read access to its runs at once.'),
+    jobs: JobScope.optional().describe('Which of your jobs go with it. Default: `masked`. Required for a default project.'),
+  })
+  .meta({ id: 'OfferRequest' })
+export type OfferRequest = z.output<typeof OfferRequest>
 
 export const HandoverObject = z.object({
   kind: z.string(),

@@ -2,9 +2,29 @@ import { z } from 'zod'
 import { limits } from '../api/limits.ts'
 import { line } from '../grammar/text.ts'
 import { defineKind } from './define.ts'
+import { Sharing } from '../api/sharing.ts'
 
 /** The name of the project that gets a user's runs unless they choose another. It is created on first use. */
 export const defaultProject = 'default'
+
+export const JobScope = z
+  .enum(['none', 'masked', 'all'])
+  .describe('`masked` leaves out the jobs from before version 0.6, whose logs may show secrets.')
+export type JobScope = z.infer<typeof JobScope>
+
+/** Whether a user's jobs land in a project without their choice, so that sharing them needs an explicit option. */
+export const isDefaultProject = ({ name, title }: { name: string; title?: string | undefined }): boolean =>
+  name === defaultProject || title === defaultProject
+
+export const ProjectSharing = Sharing.extend({
+  jobs: z
+    .record(z.string().max(68), JobScope)
+    .optional()
+    .describe(
+      'For a subject of `shares`: which of your own jobs in the project it can read, with their logs, outputs and code. A new share gets `masked`, or `none` in a default project. An existing share stays as it is.',
+    ),
+}).meta({ id: 'ProjectSharing' })
+export type ProjectSharing = z.infer<typeof ProjectSharing>
 
 /** A group of runs, which MLflow calls an experiment. Access to a run is decided by its project. */
 export const projectKind = defineKind({
@@ -25,7 +45,18 @@ export const projectKind = defineKind({
       .describe('Keys and values. If omitted, they stay as they are.'),
     archived: z.boolean().optional().describe('An archived project accepts no new runs.'),
   },
-  status: { number: z.int().describe("MLflow's experiment ID. It is never reused.") },
+  status: {
+    number: z.int().describe("MLflow's experiment ID. It is never reused."),
+    job_shares: z
+      .array(z.object({ owner: z.string(), with: z.string(), jobs: JobScope }))
+      .optional()
+      .describe("Whose jobs in the project each user or team can read. It includes that owner's later jobs."),
+    offered_to: z.string().optional().describe('The user who can accept the project, and become its owner.'),
+    own_jobs: z
+      .object({ masked: z.int(), all: z.int() })
+      .optional()
+      .describe('The number of your jobs in the project. Only the response to a change of the sharing has it.'),
+  },
   versioned: false,
   shareLevels: ['read', 'run', 'write', 'admin'],
   examples: [{ tags: { task: 'vision' } }, { tags: { task: 'speech' } }],

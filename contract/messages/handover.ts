@@ -4,8 +4,8 @@ import { type Args, listed, listedZh } from './format.ts'
 export const handover = templates({
   'user.received_work': [
     ({ who, owner, names }: Args<'who' | 'owner'> & { names: string[] }) =>
-      `${who} handed over work to ${owner}: ${listed(names)}`,
-    ({ who, owner, names }) => `${who} 向 ${owner} 移交了：${listedZh(names)}`,
+      who === owner ? `${who} received work: ${listed(names)}` : `${who} handed over work to ${owner}: ${listed(names)}`,
+    ({ who, owner, names }) => who === owner ? `${who} 接收了：${listedZh(names)}` : `${who} 向 ${owner} 移交了：${listedZh(names)}`,
   ],
   'handover.credential': ['Credentials never move.', '凭据不会移交。'],
   'handover.home': ['Home volumes never move.', '主目录存储卷不会移交。'],
@@ -33,6 +33,36 @@ export const handover = templates({
   'handover.active': [
     'Still active or in use. Repeat the handover later.',
     '仍在运行或使用中。请稍后再次移交。',
+  ],
+  'handover.active_job': [
+    'Still active, so it stays. Its owner can share it, or an admin can hand it over later.',
+    '仍在运行，因此不会移交。其所有者可以共享它，管理员也可以稍后移交。',
+  ],
+  'handover.other_project': [
+    'Has runs or steps in this project, but belongs to another one.',
+    '在此项目中有运行或步骤，但属于另一个项目。',
+  ],
+  'handover.not_offered': ['The offer includes no jobs.', '此次转让不包含作业。'],
+  'handover.unmasked': [
+    'From before version 0.6, so its log may show secrets. The offer does not include such jobs.',
+    '来自 0.6 之前的版本，日志中可能含有机密。此次转让不包含这类作业。',
+  ],
+  'handover.unreadable': [
+    ({ user }: Args<'user'>) => `The jobs use it, but ${user} cannot read it. Its owner must share it.`,
+    ({ user }) => `这些作业使用了它，但 ${user} 无权读取。须由其所有者共享。`,
+  ],
+  'handover.job_shares': [
+    ({ names }: { names: string[] }) =>
+      `Until the new owner shares them again, these lose access to the jobs: ${listed(names)}.`,
+    ({ names }) => `在新所有者重新共享之前，以下对象将无法访问这些作业：${listedZh(names)}。`,
+  ],
+  'handover.offered': [
+    ({ who, id, to }: Args<'who' | 'id' | 'to'>) => `${who} offered project ${id} to ${to}`,
+    ({ who, id, to }) => `${who} 提议将项目 ${id} 转让给 ${to}`,
+  ],
+  'handover.offer_cancelled': [
+    ({ who, id }: Args<'who' | 'id'>) => `${who} cancelled the offer of project ${id}`,
+    ({ who, id }) => `${who} 取消了项目 ${id} 的转让`,
   ],
   'handover.trash': ['Restore deleted work first to hand it over.', '已删除的内容须先恢复才能移交。'],
   'handover.mirror': [

@@ -17,7 +17,8 @@ import type { ResourceRow, WorkloadRow, State, TaskRow } from '../../state/state
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { isKindName } from '../../../contract/kinds/index.ts'
 import { resourceOf, resourceRefs, resourceTarget, trashRefs } from '../../state/core/references.ts'
-import { sharingOf } from '../../state/resources/visibility.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
+import type { ProjectTables } from '../../state/workloads/projects.ts'
 import { archivedWithName, withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
 import { sessionLimitsOf, userOf } from './actors.ts'
@@ -96,18 +97,8 @@ export function ownTarget(actor: Actor): AccessTarget {
 /** The user behind a token, without the token's scopes. */
 const unscoped = ({ scopes: _, ...actor }: UserActor): Actor => actor
 
-export const workloadTarget = (row: WorkloadRow): AccessTarget => ({
-  owner: row.owner,
-  team: row.spec.team ?? null,
-  sharing: sharingOf(row),
-  workload: row.id,
-  isTrashed: !!row.trashed,
-  isPrivateSession: row.session?.shared === false,
-  volumeTeams: row.volume_teams,
-})
-
-export const mayRead = (actor: Actor, row: WorkloadRow): boolean =>
-  permits(actor, 'experiment:read', workloadTarget(row))
+export const mayRead = (state: ProjectTables, actor: Actor, row: WorkloadRow): boolean =>
+  permits(actor, 'experiment:read', workloadTarget(state, row))
 
 /**
  * Whether the actor may run code that they name by its digest alone. Its uploaders may, and so may users with at least the
@@ -125,7 +116,7 @@ export async function mayUseUpload(cluster: Cluster, actor: Actor, sha256: strin
     .find(state.resources, `blob:${sha256}`)
     .filter(({ kind }) => kind === 'template')
   if (templates.some((one) => permits(actor, 'template:read', resourceTarget(one)))) return true
-  const mayRun = (each: WorkloadRow) => each.spec.code?.upload === sha256 && mayRunCodeOf(actor, each)
+  const mayRun = (each: WorkloadRow) => each.spec.code?.upload === sha256 && mayRunCodeOf(state, actor, each)
   if (state.workloads.some(mayRun)) return true
   const old = await cluster.archive().find('code', sha256, 50)
   return old.some(({ workload: experiment }) => mayRun(experiment))
@@ -135,15 +126,15 @@ export const hasUploaded = (state: State, actor: Actor, sha256: string): boolean
   state.blobs.get(sha256)?.uploaders?.includes(actorName(actor)) ?? false
 
 /** Whether the actor may run or read the code of a workload. */
-export const mayRunCodeOf = (actor: Actor, row: WorkloadRow): boolean =>
+export const mayRunCodeOf = (state: ProjectTables, actor: Actor, row: WorkloadRow): boolean =>
   actor.kind === 'user' &&
-  mayRead(actor, row) &&
-  (actor.role === 'admin' || levelOf(actor, workloadTarget(row)) !== 'read')
+  mayRead(state, actor, row) &&
+  (actor.role === 'admin' || levelOf(actor, workloadTarget(state, row)) !== 'read')
 
 /** Whether the actor's user can see the workload. If so, a missing scope gives `forbidden`, not `not_found`. */
-const mayKnow = (actor: Actor, row: WorkloadRow): boolean =>
+const mayKnow = (state: ProjectTables, actor: Actor, row: WorkloadRow): boolean =>
   (row.kind === 'experiment' || !!(row.replica ?? row.build ?? row.session)) &&
-  mayRead(actor.kind === 'user' ? unscoped(actor) : actor, row)
+  mayRead(state, actor.kind === 'user' ? unscoped(actor) : actor, row)
 
 /** Whether the actor's user can see the resource, whatever the scopes of the token. */
 export const mayKnowResource = (actor: Actor, row: ResourceRow): boolean =>
@@ -163,7 +154,7 @@ export function targetOf(state: State, { kind, id }: ObjectRef, actor: Actor): A
     return resource && resourceTarget(resource)
   }
   const row = state.workloads.get(id)
-  return row && !row.trashed ? workloadTarget(row) : undefined
+  return row && !row.trashed ? workloadTarget(state, row) : undefined
 }
 
 /**
@@ -224,7 +215,7 @@ export async function findExperiment(
       hint: `Use one of these IDs (newest first): ${ids.join(', ')}`,
     })
   }
-  authorize(actor, action, workloadTarget(row))
+  authorize(actor, action, workloadTarget(state, row))
   if (sessionLimitsOf(actor) && (row.replica ?? row.session) && !action.endsWith(':read'))
     throw deniedToSession('stop sessions or endpoints')
   if (row.replica && ['experiment:edit', 'experiment:share', 'experiment:delete'].includes(action))
@@ -308,17 +299,17 @@ async function lookUp(
 ): Promise<{ rows: WorkloadRow[]; state: State }> {
   const live = cluster.state()
   const byId = live.workloads.get(ref)
-  if (byId) return { rows: mayKnow(actor, byId) ? [byId] : [], state: live }
+  if (byId) return { rows: mayKnow(live, actor, byId) ? [byId] : [], state: live }
   const archive = cluster.archive()
   const [withId, named] = await Promise.all([
     archive.find('id', ref),
-    archivedWithName(archive, actor, ref, (row) => mayKnow(actor, row)),
+    archivedWithName(cluster, actor, ref, (row) => mayKnow(live, actor, row)),
   ])
   const state = withArchived(live, withId.length ? withId : named)
   const rows = withId.length
     ? withId.map(({ workload }) => workload)
     : [...state.workloads.values()].filter((row) => row.name === ref && !row.replica && !row.build)
-  return { rows: rows.filter((row) => mayKnow(actor, row)), state }
+  return { rows: rows.filter((row) => mayKnow(live, actor, row)), state }
 }
 
 /** Returns the tasks of the experiment in rank order. */

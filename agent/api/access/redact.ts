@@ -9,22 +9,22 @@ import {
 import type { WorkloadRow, State } from '../../state/state.ts'
 import { isKindName } from '../../../contract/kinds/index.ts'
 import { resourceOf, resourceTarget } from '../../state/core/references.ts'
-import { workloadTarget, mayRead, ownTarget } from './authorize.ts'
+import { mayRead, ownTarget } from './authorize.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
 
 type EventScope = Pick<Event, 'subject' | 'actor'>
-type Rows = Pick<State, 'workloads' | 'tasks' | 'resources' | 'formerNames'>
 
 /**
  * Whether the actor may see an event. Cluster events are visible to all users, and others to those who can read their
  * object.
  */
-export function mayReadEvent(actor: Actor, state: Rows, event: EventScope): boolean {
+export function mayReadEvent(actor: Actor, state: State, event: EventScope): boolean {
   return permits(actor, 'event:read', targetOfEvent(actor, state, event))
 }
 
 function targetOfEvent(
   actor: Actor,
-  state: Rows,
+  state: State,
   { subject: { kind, id }, actor: by }: EventScope,
 ): AccessTarget {
   if (isKindName(kind)) {
@@ -42,7 +42,7 @@ function targetOfEvent(
     case 'task': {
       const row = state.workloads.get(kind === 'task' ? (state.tasks.get(id)?.workload ?? '') : id)
       // The sharing of a deleted workload is unknown, so only admins see its events.
-      return row && !row.trashed ? workloadTarget(row) : {}
+      return row && !row.trashed ? workloadTarget(state, row) : {}
     }
     case 'user':
       return { owner: id }
@@ -78,10 +78,10 @@ export function ofSubject(actor: Actor, subject: string): AccessTarget {
 }
 
 /** Returns a function that hides the names of workloads that the actor may not see, and shows only their owner. */
-export function namesFor(actor: Actor, state: Pick<State, 'workloads'>) {
+export function namesFor(actor: Actor, state: State) {
   return <T extends { readonly workload: string }>(one: T): T => {
     const row: WorkloadRow | undefined = state.workloads.get(one.workload)
-    if (!row || mayRead(actor, row)) return one
+    if (!row || mayRead(state, actor, row)) return one
     const name = 'name' in one ? { name: `a job of ${row.owner}` } : {}
     return { ...one, workload: '', ...name, ...('task' in one ? { task: '' } : {}) }
   }
@@ -105,7 +105,7 @@ export function explanationFor(actor: Actor, state: State, explanation: Explanat
 type Live = Pick<Node, 'usage'>
 
 /** Returns a node with the tasks that the actor may not see redacted. */
-export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'workloads'>, node: Node): Node {
+export function nodeSeenBy(actor: Actor, state: State, node: Node): Node {
   const called = tasksFor(actor, state)
   const gpus_held = node.gpus_held.map((held) => {
     const { uuid, task, holder } = held
@@ -115,7 +115,7 @@ export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'workloads
   })
   const workloads = node.workloads?.filter((id) => {
     const row = state.workloads.get(id)
-    return row && mayRead(actor, row)
+    return row && mayRead(state, actor, row)
   })
   const inventory = node.inventory && { ...node.inventory }
   // These would tell an attacker where the admins' computers are.
@@ -126,7 +126,7 @@ export function nodeSeenBy(actor: Actor, state: Pick<State, 'tasks' | 'workloads
 /** Redacts task IDs in live usage data, such as the task of a GPU process. */
 export function liveSeenBy<T extends Live>(
   actor: Actor,
-  state: Pick<State, 'tasks' | 'workloads'>,
+  state: State,
   live: T,
 ): T {
   if (!live.usage) return live
@@ -156,10 +156,11 @@ export function liveSeenBy<T extends Live>(
   }
 }
 
-function tasksFor(actor: Actor, { tasks, workloads }: Pick<State, 'tasks' | 'workloads'>) {
+function tasksFor(actor: Actor, state: State) {
+  const { tasks, workloads } = state
   return (task: string): string => {
     const row = workloads.get(tasks.get(task)?.workload ?? '')
-    if (row && mayRead(actor, row)) return task
+    if (row && mayRead(state, actor, row)) return task
     return row ? `a job of ${row.owner}` : 'a job of another user'
   }
 }

@@ -46,7 +46,7 @@ const aboutDisksAndBackups = (state: State): Message[] =>
 export const aboutStalledJobs = (state: State, actor: Actor): Message[] =>
   openWarnings(state).flatMap(({ kind, id, text }) => {
     const row = kind === 'stalled' ? state.workloads.get(id) : undefined
-    return row?.state === 'Running' && mayRead(actor, row) ? text : []
+    return row?.state === 'Running' && mayRead(state, actor, row) ? text : []
   })
 
 /** Warns an admin whose own subscription to these warnings does not work, because silence looks like health. */

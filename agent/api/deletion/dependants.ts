@@ -33,13 +33,13 @@ export function dependantViews(
   return [...rows].map((row) => ({
     ...common,
     kind: row.kind,
-    name: nameFor(actor, row),
+    name: nameFor(state, actor, row),
     owner: row.owner,
     blocks: blocks(row),
   }))
 }
 
-function nameFor(actor: Actor, row: WorkloadRow | ResourceRow): string | null {
-  if ('tasks' in row) return mayRead(actor, row) ? `${row.name} (${row.id})` : null
+function nameFor(state: State, actor: Actor, row: WorkloadRow | ResourceRow): string | null {
+  if ('tasks' in row) return mayRead(state, actor, row) ? `${row.name} (${row.id})` : null
   return permits(actor, `${row.kind}:read`, resourceTarget(row)) ? row.id : null
 }

@@ -135,10 +135,10 @@ async function resultOf(deps: ServiceDeps, state: State, row: WorkloadRow): Prom
 function failureOf(state: State, owner: Actor, row: WorkloadRow): StoredReason | undefined {
   for (const { id, needs } of awaitedBy(row.spec)) {
     const job = state.workloads.get(id)
-    if (!job || !mayRead(owner, job))
+    if (!job || !mayRead(state, owner, job))
       return { code: 'dependency_failed', text: message('after.missing', { job: id, owner: row.owner }) }
     const end = endStateOf(state, job)
-    if (needs === 'success' && end && end !== 'Succeeded') return failureReason(row, job)
+    if (needs === 'success' && end && end !== 'Succeeded') return failureReason(state, row, job)
   }
   return undefined
 }

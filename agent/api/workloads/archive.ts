@@ -1,7 +1,6 @@
 import type { Cluster } from '../../cluster-interface/cluster.ts'
 import type { Archived, State, TaskRow, WorkloadRow } from '../../state/state.ts'
 import type { Actor } from '../../../contract/index.ts'
-import type { Archive } from '../../store/metadata/archive.ts'
 import { labelsSeenBy } from '../../store/metadata/archive-search.ts'
 
 /** Returns the state with these archived experiments added, for reading. */
@@ -32,11 +31,12 @@ const maxNamed = 20
  * so that newer jobs of other users cannot hide them.
  */
 export async function archivedWithName(
-  archive: Archive,
+  cluster: Cluster,
   actor: Actor,
   name: string,
   isVisible: (row: WorkloadRow) => boolean,
 ): Promise<readonly Archived[]> {
+  const archive = cluster.archive()
   const newest = await archive.find('name', name, maxNamed)
   if (newest.length < maxNamed || actor.kind !== 'user') return newest
   const find = async (labels: string[][], isWanted: typeof isVisible) => {
@@ -46,5 +46,5 @@ export async function archivedWithName(
     return found
   }
   const own = await find([[`user:${actor.name}`]], (row) => row.owner === actor.name && isVisible(row))
-  return own.length ? own : find(labelsSeenBy(actor), isVisible)
+  return own.length ? own : find(labelsSeenBy(cluster.state(), actor), isVisible)
 }

@@ -86,7 +86,7 @@ export function createArtifacts(deps: ServiceDeps) {
     },
     async codeDiff(actor: Actor, ref: string): Promise<Download> {
       const { row } = await experimentToRead(cluster, actor, 'experiment:read', ref)
-      if (!mayRunCodeOf(actor, row))
+      if (!mayRunCodeOf(cluster.state(), actor, row))
         throw new ProblemError('forbidden', `Permission denied: you may not read the code of ${row.name}.`, {
           hint: 'Ask its owner to share the experiment with the level "run".',
         })

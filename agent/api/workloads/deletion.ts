@@ -10,7 +10,7 @@ import { checkDeletable, checkEnded, trashedOutputsOf } from '../../state/deleti
 import type { Archived, TrashRow, WorkloadRow } from '../../state/state.ts'
 import { storedBytesOf } from '../../state/storage/storage-totals.ts'
 import { quotaBytesOf, unsavedOf } from '../../state/tasks/unsaved.ts'
-import { findExperiment, tasksOf, workloadTarget } from '../access/authorize.ts'
+import { findExperiment, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { mayForce } from '../deletion/dependants.ts'
 import {
@@ -22,6 +22,7 @@ import {
   type TrashHandler,
 } from '../deletion/plan.ts'
 import { experimentDependants, flowsReading, withFallbacks } from './dependants.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
 
 /** A purge takes no further entries once it has this many tasks and workloads, so that applying it is quick. */
 const rowsPerPurge = 200
@@ -59,7 +60,7 @@ export async function planExperimentDeletion(
     fingerprint: `${root.id} ${root.finished_at}`,
     released: () => releasedBy(records, outputs),
     async apply() {
-      const isForced = !!force && mayForce(actor, workloadTarget(root))
+      const isForced = !!force && mayForce(actor, workloadTarget(cluster.state(), root))
       const plan = {
         trash,
         force: isForced,
@@ -94,7 +95,7 @@ async function findDeletable(
       'precondition_failed',
       `Experiment ${row.id} has changed and is now at version ${shown}.`,
     )
-  if (permanent && !mayForce(actor, workloadTarget(row)))
+  if (permanent && !mayForce(actor, workloadTarget(cluster.state(), row)))
     throw new ProblemError(
       'forbidden',
       `Permission denied: only its owner or an admin can permanently delete ${row.name}.`,

@@ -7,9 +7,10 @@ import { futureUses, usersOf } from '../../state/deletion/future-work.ts'
 import { readersOf } from '../../state/deletion/workload-deletion.ts'
 import type { WorkloadRow } from '../../state/state.ts'
 import { userActorOf } from '../../state/users/user-ids.ts'
-import { experimentsNamed, mayRead, workloadTarget } from '../access/authorize.ts'
+import { experimentsNamed, mayRead } from '../access/authorize.ts'
 import { nameConflict } from '../access/namesakes.ts'
 import { dependantViews, mayForce } from '../deletion/dependants.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
 
 /** Returns the pins of `family`, which is `root` with its descendants, and the other work that needs its outputs. */
 export async function experimentDependants(
@@ -23,7 +24,7 @@ export async function experimentDependants(
   const future = await laterReaders(cluster, root, family)
   const ids = new Set([...family.map(({ id }) => id), ...unaffected])
   const workloads = [...readersOf(state, family).filter(({ id }) => !ids.has(id)), ...future.workloads]
-  const access = workloadTarget(root)
+  const access = workloadTarget(state, root)
   const pin = {
     target: root.name,
     reason: 'pinned',
@@ -51,7 +52,7 @@ export async function withFallbacks(
   const others = rows.filter(({ id, owner }) => owner === root.owner && id !== root.id)
   const older = others.find((row) => !row.session) ?? others[0]
   if (!older) return dependants
-  const isReadable = mayRead(actor, older)
+  const isReadable = mayRead(state, actor, older)
   const hint = `The name ${root.name} would then mean an older job${isReadable ? `, ${older.id}` : ''}. First change or delete what uses that name. Inputs can have an ID instead.`
   const effect = nameConflict({ row: root, state, namesakes: others })
     ? isReadable && { fallback: older.id }
@@ -90,7 +91,7 @@ async function laterReaders(
       const row = byId.get(name)
       const user = row && userActorOf(state, owner)
       // A user who cannot read an experiment must not keep its owner from deleting it.
-      return row && user ? mayRead(user, row) : owner === root.owner && names.has(name)
+      return row && user ? mayRead(state, user, row) : owner === root.owner && names.has(name)
     }),
   )
 }

@@ -99,7 +99,7 @@ test('lists the same archived experiments as a check of every record', { timeout
       [row.id, row.name, row.owner, ...row.spec.tags].some((part) => new RegExp(word, 'i').test(part))
     const expected = records
       .map(({ workload }) => workload)
-      .filter((row) => mayRead(actor, row) && !(top_level && row.parent))
+      .filter((row) => mayRead(world.log.state, actor, row) && !(top_level && row.parent))
       .filter((row) => Object.entries(equal).every(([key, value]) => row[key as keyof WorkloadRow] === value))
       .filter((row) => search.split(' ').every((word) => has(row, word)))
     expect(await list(actor, { ...equal, search, top_level })).toEqual(expected.map(({ id }) => id).reverse())

@@ -2,6 +2,7 @@ import { setImmediate as othersFirst } from 'node:timers/promises'
 import {
   type Actor,
   type ExperimentSummary,
+  failedWith,
   isFinal,
   jsonBytes,
   limits,
@@ -13,13 +14,18 @@ import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { memoize } from '../../state/core/memoize.ts'
 import type { WorkloadRow, State } from '../../state/state.ts'
 import { archiveOrder } from '../../store/metadata/archive-table.ts'
-import { type ArchiveFilter, labelsSeenBy } from '../../store/metadata/archive-search.ts'
+import { type ArchiveFilter, labelsSeenBy, projectLabel } from '../../store/metadata/archive-search.ts'
 import { wordsOf } from '../../../contract/grammar/word-search.ts'
 import { hasUnsaved } from '../../state/tasks/unsaved.ts'
 import { mayRead } from '../access/authorize.ts'
 import { withArchived } from './archive.ts'
 import { type Page, type PageQuery, Position, readToken, writeToken } from '../paging.ts'
 import { experimentView } from '../views.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
+import type { ProjectRow } from '../../state/tracking/projects.ts'
+import { namesOfProject, projectOfJob } from '../../state/workloads/projects.ts'
+import { userOf } from '../access/actors.ts'
+import { findResource } from '../resources.ts'
 
 export interface ExperimentFilter {
   readonly state?: RunState | undefined
@@ -28,8 +34,12 @@ export interface ExperimentFilter {
   readonly unsaved?: boolean | undefined
   readonly owner?: string | undefined
   readonly name?: string | undefined
+  readonly project?: string | undefined
   readonly search?: string | undefined
 }
+
+/** `projects` are the names of `project`. */
+type Filter = ExperimentFilter & { readonly projects: readonly string[] | undefined }
 
 /** Archived tasks that are read for one page. If few of them match, the page is short and has a next token. */
 const maxScanned = 20_000
@@ -48,6 +58,7 @@ export async function listExperiments(
   const resource_version = position?.version ?? cluster.status().applied
   const live = cluster.peers.liveness()
   const words = wordsOf(query.search ?? '')
+  const project = query.project === undefined ? undefined : projectFilter(cluster.state(), actor, query.project)
   const items: ExperimentSummary[] = []
   const pageUntil = (after?: string) => ({
     items,
@@ -61,7 +72,7 @@ export async function listExperiments(
   for await (const { row, state, isArchived, isMeant } of candidates(
     cluster,
     actor,
-    query,
+    { ...query, projects: project?.names },
     position?.after,
   )) {
     // The token holds a time alone, because the row that the search stopped at may be private.
@@ -83,11 +94,23 @@ export async function listExperiments(
       await othersFirst()
     }
   }
+  if (project?.notFound && !items.length && !position) throw project.notFound
   return pageUntil()
 }
 
-function matches(row: WorkloadRow, { state, active, top_level, owner, name }: ExperimentFilter): boolean {
+/** Jobs can name a project that does not exist yet, so a missing one is an error only if it has no jobs either. */
+function projectFilter(state: State, actor: Actor, ref: string): { names: string[]; notFound?: Error } {
+  try {
+    return { names: namesOfProject(state, findResource(actor, state, 'project', ref) as ProjectRow) }
+  } catch (error) {
+    if (!failedWith(error, 'not_found')) throw error
+    return { names: [resourceId(userOf(actor), ref)], notFound: error as Error }
+  }
+}
+
+function matches(row: WorkloadRow, { state, active, top_level, owner, name, projects }: Filter): boolean {
   return (
+    (!projects || projects.includes(projectOfJob(row))) &&
     (state === undefined || row.state === state) &&
     !(top_level && row.parent) &&
     !(active && isFinal(row.state)) &&
@@ -97,8 +120,8 @@ function matches(row: WorkloadRow, { state, active, top_level, owner, name }: Ex
 }
 
 /** Returns undefined if no archived experiment can match. They have all ended, and have no unsaved files. */
-function archiveFilterOf(actor: Actor, query: ExperimentFilter): ArchiveFilter | undefined {
-  const { state, owner, name, top_level, search } = query
+function archiveFilterOf(current: State, actor: Actor, query: Filter): ArchiveFilter | undefined {
+  const { state, owner, name, top_level, search, projects } = query
   if (actor.kind === 'task' || query.active || query.unsaved || (state && !isFinal(state))) return undefined
   const needed = [
     name && `name:${name}`,
@@ -106,7 +129,9 @@ function archiveFilterOf(actor: Actor, query: ExperimentFilter): ArchiveFilter |
     state && `state:${state}`,
     top_level && 'top',
   ]
-  return { labels: [...needed.flatMap((label) => (label ? [[label]] : [])), ...labelsSeenBy(actor)], search }
+  const groups = needed.flatMap((label) => (label ? [[label]] : []))
+  if (projects) groups.push(projects.map(projectLabel))
+  return { labels: [...groups, ...labelsSeenBy(current, actor)], search }
 }
 
 const cachedTextOf = memoize(searchTextOf)
@@ -118,7 +143,7 @@ const cachedTextOf = memoize(searchTextOf)
 async function* candidates(
   cluster: Cluster,
   actor: Actor,
-  query: ExperimentFilter,
+  query: Filter,
   after: string | undefined,
 ) {
   const state = cluster.state()
@@ -126,11 +151,11 @@ async function* candidates(
     matches(row, query) &&
     row.kind === 'experiment' &&
     (!query.unsaved || hasUnsaved(state, row)) &&
-    mayRead(actor, row)
+    mayRead(state, actor, row)
   const live = newestFirst(state.workloads)
     .values()
     .filter((row) => (after === undefined || archiveOrder(row) < after) && isMeant(row))
-  const filter = archiveFilterOf(actor, query)
+  const filter = archiveFilterOf(state, actor, query)
   const old = filter ? cluster.archive().newestFirst(after, filter) : []
   const ofLive = (row: WorkloadRow) => ({ row, state: () => state, isArchived: false, isMeant: true })
   let next = live.next().value

@@ -11,12 +11,13 @@ import {
 } from '../../../contract/index.ts'
 import { checkNotExpired } from '../../state/deletion/retention.ts'
 import type { State, TaskRow } from '../../state/state.ts'
-import { workloadTarget, experimentToRead, taskOf, tasksOf } from '../access/authorize.ts'
+import { experimentToRead, taskOf, tasksOf } from '../access/authorize.ts'
 import { asOfNow } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Start, TaskLog } from './task-log.ts'
 import { interleave, mergeInOrder } from './merge.ts'
 import { UserSlots } from '../access/user-slots.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
 
 export interface LogQuery {
   readonly task?: string | undefined
@@ -73,7 +74,7 @@ export function createLogs({ cluster, streams }: ServiceDeps) {
         if (now === checked) return true
         checked = now
         const found = now.workloads.get(row.id)
-        return found !== undefined && permits(asOfNow(now, actor), 'log:read', workloadTarget(found))
+        return found !== undefined && permits(asOfNow(now, actor), 'log:read', workloadTarget(now, found))
       }
       return withIds(filtered(whileAllowed(lines, allowed, row.id), query), tasks, starts)
     },

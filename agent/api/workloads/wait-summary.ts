@@ -47,7 +47,7 @@ function shortageText(actor: Actor, state: State, why: Explanation, cause: Messa
   )
   // A GPU that is faulty or used from outside has no holder, so only the full reason explains it.
   if (!rows.length && blocked.length) return undefined
-  const holders = holderTexts(actor, rows)
+  const holders = holderTexts(state, actor, rows)
   const names = nodes.map(({ name }) => name)
   return [
     ...(cause.key === 'pending.gang' ? [message('wait.gang', { tasks: Number(cause.args?.['tasks']) })] : []),
@@ -63,7 +63,7 @@ function volumeText(actor: Actor, state: State, why: Explanation, cause: Message
     idsOf(row).some((id) => wanted.includes(id)),
   )
   const volume = cause.args as { name: string; node: string }
-  const holders = holderTexts(actor, rows)
+  const holders = holderTexts(state, actor, rows)
   return holders.length
     ? message('wait.volume', { name: volume.name, node: volume.node, holders })
     : message('wait.unsynced', { name: volume.name })
@@ -73,9 +73,9 @@ const workloadsOf = (state: State, tasks: readonly { workload: string }[]) =>
   [...new Set(tasks.map(({ workload }) => workload))].flatMap((id) => state.workloads.get(id) ?? [])
 
 /** Returns one text for each owner, beginning with the actor's own work. */
-function holderTexts(actor: Actor, rows: readonly WorkloadRow[]): Message[] {
+function holderTexts(state: State, actor: Actor, rows: readonly WorkloadRow[]): Message[] {
   const holders = [...Map.groupBy(rows, ({ owner }) => owner)].map(([owner, [first, ...others]]) => {
-    const isNamed = first && !others.length && mayRead(actor, first)
+    const isNamed = first && !others.length && mayRead(state, actor, first)
     return {
       owner,
       kind: (isNamed && nouns[first.kind]) || 'job',

@@ -20,7 +20,7 @@ import {
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
 import { userOf } from '../../api/access/actors.ts'
-import { authorize, authorizeOwn, mayRead, workloadTarget } from '../../api/access/authorize.ts'
+import { authorize, authorizeOwn, mayRead } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { isOwnTree } from '../../api/data/downloads.ts'
@@ -40,6 +40,7 @@ import { uploadedTree } from '../../state/storage/uploads.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { treeFromOutputs } from './from-outputs.ts'
 import { namedStorage } from '../../api/data/named-storage.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
 
 type Spec = SpecOf<'dataset'>
 const experimentsPerPage = 200
@@ -131,7 +132,7 @@ export class DatasetService extends ResourceService<'dataset'> {
       !!versionIn(row) &&
       row.created_at >= since &&
       archiveOrder(row) < before &&
-      mayRead(actor, row)
+      mayRead(cluster.state(), actor, row)
     // The live rows are read first, so that a job that is archived meanwhile is not missed.
     const state = cluster.state()
     const live = [...state.workloads.values()].filter(isListed)
@@ -215,7 +216,7 @@ export class DatasetService extends ResourceService<'dataset'> {
       new ProblemError('not_found', `${text.replace(/^e/, 'E').slice(0, 400)}.`, { hint: outputsHint })
     const output = await findOutput(this.#deps, actor, from, refuse)
     const { row } = output
-    authorize(actor, 'experiment:read', workloadTarget(row))
+    authorize(actor, 'experiment:read', workloadTarget(cluster.state(), row))
     const { sha256, bytes, warnings } = await treeFromOutputs(this.#deps, actor, output)
     const source = { experiment: row.id, name: row.name, path: from.path ?? null }
     return { upload: sha256, bytes, source: { ...source, ...(warnings && { warnings }) } }

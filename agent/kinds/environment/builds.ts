@@ -34,7 +34,7 @@ export class BuildService {
   async list(actor: Actor, consistency: Consistency): Promise<{ items: KernelBuild[] }> {
     authorizeOwn(actor, 'experiment:read')
     await awaitConsistency(this.#deps.cluster, consistency)
-    return this.#views((row) => mayRead(actor, row))
+    return this.#views((row) => mayRead(this.#deps.cluster.state(), actor, row))
   }
 
   /** Returns the builds of an environment's image and kernel, in that order, and starts those that are missing. */

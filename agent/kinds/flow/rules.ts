@@ -23,6 +23,7 @@ import { checkNotHandedOver } from '../../../contract/workload/own-name.ts'
 import { After } from '../../../contract/workload/after.ts'
 import { awaitJobs } from '../../state/workloads/after.ts'
 import { withQuotaTeam } from '../../state/quotas/quota-team.ts'
+import { projectMark } from '../../state/workloads/projects.ts'
 
 export const flowRules: Rules<FlowCommand> = {
   'workload.retry': retry,
@@ -38,7 +39,8 @@ function record(tx: Transaction, { id, parent, child, spec, end }: CommandOf<'fl
   if (end.state === 'Failed') checkActive(tx.state, owner, { workloads: 0, tasks: 0, bytes: 0 })
   const times = { created_at: tx.at, started_at: tx.at, finished_at: tx.at }
   const row = { id, name: spec.name, owner, spec, stop_requested: false, tasks: [], ...times, ...end }
-  finish(tx, { kind: 'experiment', ...row, ...addChild(tx, parent, child, spec.team) }, end)
+  const project = projectMark(tx.state, { owner, spec, parent })
+  finish(tx, { kind: 'experiment', ...row, ...project, ...addChild(tx, parent, child, spec.team) }, end)
 }
 
 function finish(tx: Transaction, row: Omit<WorkloadRow, 'resource_version'>, end: Ending): void {

@@ -13,7 +13,7 @@ import { blobsOf } from '../../state/images/queries.ts'
 import { type ModelRow, treesOfModel } from '../../state/resources/models.ts'
 import { audienceOf, isNamedBy } from '../../state/resources/ownership.ts'
 import { projectByNumber, type ProjectRow, titleOf } from '../../state/tracking/projects.ts'
-import { resourceKey, resourceOf, resourceRefs, workloadRefs } from '../../state/core/references.ts'
+import { refsOfSpec, resourceKey, resourceOf, resourceRefs, workloadRefs } from '../../state/core/references.ts'
 import { contentOfResource, uploadsAmong } from '../../state/storage/resource-content.ts'
 import { usersOfUploads } from '../../state/deletion/upload-release.ts'
 import type { Archived, Ownership, ResourceRow, State, TrashRow, WorkloadRow } from '../../state/state.ts'
@@ -28,6 +28,7 @@ import { kindHandovers } from './rules/kinds.ts'
 import { trashedOutputsOf, trashedVersionsOf } from './rules/trash.ts'
 import { isMovable } from './rules/workloads.ts'
 import { receiverOf, type Scope } from './scope.ts'
+import type { ProjectJobs } from './project-jobs.ts'
 
 type Described = Pick<HandoverObject, 'kind' | 'name' | 'bytes'> & { count?: number; team?: string | null }
 
@@ -126,33 +127,53 @@ export class Handover {
   }
 
   /** Steps and trials follow their top-level experiment. They move before it, so that a repetition finds the rest. */
-  async addWorkloads(all: () => AsyncIterable<Archived>): Promise<void> {
+  async addWorkloads(all: () => AsyncIterable<Archived>, ofProject?: ProjectJobs): Promise<void> {
+    const concerned: string[] = []
     const parents = new Map<string, string>()
     const roots = new Map<string, WorkloadRow>()
-    for await (const { workload: row } of all())
+    for await (const { workload: row } of all()) {
       if (row.parent) parents.set(row.id, row.parent)
-      else if (row.kind === 'experiment' && !row.trashed && this.#includes(ownershipOf(row), row.id))
-        roots.set(row.id, row)
-    const rootOf = (id = ''): WorkloadRow | undefined =>
-      parents.has(id) ? rootOf(parents.get(id)) : roots.get(id)
+      if (row.kind === 'experiment' && !row.trashed && (ofProject?.concerns(row) ?? this.#includes(ownershipOf(row), row.id)))
+        concerned.push(row.id)
+    }
+    const rootOf = (id: string): string => {
+      const parent = parents.get(id)
+      return parent ? rootOf(parent) : id
+    }
+    const rootIds = new Set(concerned.map(rootOf))
+    for await (const { workload: row } of all()) if (rootIds.has(row.id)) roots.set(row.id, row)
     for await (const record of all()) {
       const { workload: row, tasks } = record
-      const root = rootOf(row.id)
+      const root = roots.get(rootOf(row.id))
       const move = root && this.#moveOf(row.id, ownershipOf(row))
       const bytes = tasks.reduce((sum, task) => sum + storedBytesOf(task), 0)
       const object = { kind: 'experiment', bytes, team: row.spec.team ?? null, count: Number(!row.parent) }
-      if (move && isMovable(this.#state, root)) {
+      const stays = root && (ofProject ? ofProject.whyStays(root) : !isMovable(this.#state, root) && 'active')
+      if (move && !stays) {
         this.workloads.push({ move, record })
         this.#list({ ...object, name: roots.size > 20 ? null : `${root.name} (${root.id})` }, move)
         this.#addUploads(uploadsOf(row), move)
         this.#addTrash(trashedOutputsOf(this.#state, row.id), move)
         continue
       }
-      if (move)
-        this.#list({ ...object, name: `${root.name} (${root.id})` }, undefined, [message('handover.active')])
+      if (move && stays) {
+        const name = ofProject?.isOffer ? null : `${root.name} (${root.id})`
+        this.#list({ ...object, name }, undefined, [message(`handover.${stays}`)])
+      }
       for (const sha256 of uploadsOf(row)) this.#remainingCode.push([sha256, row.owner])
     }
     this.workloads.sort((a, b) => Number(roots.has(a.move.id)) - Number(roots.has(b.move.id)))
+  }
+
+  /** Lists the inputs that a receiver needs to run the jobs again, but cannot read. */
+  addUnreadableInputs(): void {
+    for (const [user, some] of Map.groupBy(this.workloads, ({ move }) => move.owner)) {
+      const receiver = userActorOf(this.#state, user)
+      const refs = new Set(some.flatMap(({ record: { workload } }) => refsOfSpec(workload.spec, workload.owner)))
+      for (const row of [...refs].flatMap((ref) => this.#state.resources.get(ref) ?? []))
+        if (['dataset', 'model', 'environment'].includes(row.kind) && receiver && !mayKnowResource(receiver, row))
+          this.#list({ kind: row.kind, name: row.id, bytes: 0 }, undefined, [message('handover.unreadable', { user })])
+    }
   }
 
   /** A project or single experiment takes its owner's runs along. A user also hands over their runs in the projects of others. */

@@ -17,6 +17,7 @@ import { kindHandovers } from './rules/kinds.ts'
 import { trashedOutputsOf, trashedVersionsOf } from './rules/trash.ts'
 import { isMovable, withTeam } from './rules/workloads.ts'
 import { replaceWorkload } from '../../state/workloads/replace-workload.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
 
 export const handoverRules: Rules<HandoverCommand> = {
   'handover.resources': moveResources,
@@ -114,6 +115,7 @@ function moveWorkloads(tx: Transaction, { moves, records, read_at }: CommandOf<'
       spec: withTeam(row.spec, move.team),
       sharing: sharingAfter(tx.state, { team: row.spec.team ?? null, sharing: sharingOf(row) }, move, 'run'),
       ...(move.owner !== row.owner && { handed_over_from: row.handed_over_from ?? row.owner }),
+      ...(move.owner !== row.owner && supportsLevel(tx.state, 5) && { received: tx.index }),
       resource_version: tx.index,
     }
   }

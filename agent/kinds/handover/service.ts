@@ -26,6 +26,9 @@ import type { HandoverCommand, Move } from './commands.ts'
 import { Handover } from './plan.ts'
 import { scopeOf } from './scope.ts'
 import { payersFor } from '../../state/quotas/quota-team.ts'
+import type { JobScope } from '../../../contract/kinds/project.ts'
+import type { ProjectRow } from '../../state/tracking/projects.ts'
+import { ProjectJobs } from './project-jobs.ts'
 
 /**
  * Gives work to another user or team. This takes several commands, because runs and archived experiments are not in
@@ -44,7 +47,28 @@ export class HandoverService {
    */
   async create(actor: Actor, request: HandoverRequest): Promise<HandoverPlan> {
     authorize(actor, 'user:admin')
-    const { state, handover } = await this.#plan(actor, request)
+    return this.carryOut(actor, request)
+  }
+
+  /** Returns the plan of an offer for its owner. The receiver's quota and names are private, and checked on acceptance. */
+  async preview(actor: Actor, request: HandoverRequest, offered: JobScope): Promise<HandoverPlan> {
+    const { digest, objects } = await this.#checkedPlan(actor, { ...request, force: true }, offered)
+    const isShown = ({ code }: { code: string }) => code !== 'same_name' && code !== 'full_id'
+    return { digest, objects: objects.map((one) => ({ ...one, notes: one.notes.filter(isShown) })), charged: [], commands: [] }
+  }
+
+  /** Like `create`, for a caller that has authorized the handover. `offered` is set if it accepts an offer. */
+  async carryOut(actor: Actor, request: HandoverRequest, offered?: JobScope): Promise<HandoverPlan> {
+    const { state, handover, digest, objects } = await this.#checkedPlan(actor, request, offered)
+    const { after, uploads } = await simulate(state, actor, handover)
+    const charged = checkedCharges(state, after, handover, request)
+    checkEndpointQuotas(state, handover)
+    if (!request.dry_run) await this.#apply(actor, request, handover, uploads).catch(interrupted)
+    return { digest, objects, charged, commands: handover.resources.flatMap((move) => chownOf(state, move)) }
+  }
+
+  async #checkedPlan(actor: Actor, request: HandoverRequest, offered: JobScope | undefined) {
+    const { state, handover } = await this.#plan(actor, request, offered)
     const objects = [...handover.objects].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, object]) => object)
     const [first] = objects
     if (first && !first.to && request.kind !== 'user' && request.kind !== 'team')
@@ -60,14 +84,10 @@ export class HandoverService {
           hint: 'Try again to see the new plan.',
         },
       )
-    const { after, uploads } = await simulate(state, actor, handover)
-    const charged = checkedCharges(state, after, handover, request)
-    checkEndpointQuotas(state, handover)
-    if (!request.dry_run) await this.#apply(actor, request, handover, uploads).catch(interrupted)
-    return { digest, objects, charged, commands: handover.resources.flatMap((move) => chownOf(state, move)) }
+    return { state, handover, digest, objects }
   }
 
-  async #plan(actor: Actor, request: HandoverRequest) {
+  async #plan(actor: Actor, request: HandoverRequest, offered: JobScope | undefined) {
     const { cluster, tracking } = this.#deps
     await cluster.barrier()
     const scope = await scopeOf(cluster, actor, request)
@@ -75,7 +95,11 @@ export class HandoverService {
     const state = cluster.state()
     const handover = new Handover(state, request, scope)
     handover.addResources(actorName(actor), runs)
-    await handover.addWorkloads(() => allWorkloads(cluster))
+    const project = request.kind === 'project' && (state.resources.get(handover.resources[0]?.id ?? '') as ProjectRow | undefined)
+    const withRuns = project && runs.length ? await tracking.read('jobsWithRuns', project.status.number) : []
+    const jobs = project ? new ProjectJobs(state, project, withRuns, offered) : undefined
+    await handover.addWorkloads(() => allWorkloads(cluster), jobs)
+    if (jobs) handover.addUnreadableInputs()
     const ids = handover.workloads.map(({ move }) => move.id)
     handover.addRuns(
       request.kind === 'experiment' && runs.length ? await tracking.read('runGroups', ids) : runs,

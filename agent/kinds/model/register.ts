@@ -17,7 +17,7 @@ import type {
   ModelVersion,
   ModelVersionFields,
 } from '../../../contract/kinds/model.ts'
-import { authorize, mayUseUpload, workloadTarget } from '../../api/access/authorize.ts'
+import { authorize, mayUseUpload } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { jobsOf, manifestLine, OutputsCopy } from '../../api/data/job-files.ts'
 import { authorizePut, findResource } from '../../api/resources.ts'
@@ -33,6 +33,7 @@ import { detectFormat, type ModelView } from './format.ts'
 import { contentOnHost, openVersion } from './host-path.ts'
 import { existing } from './state.ts'
 import { paidBytes } from '../../store/quota/measure.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
 
 type From = Exclude<ModelRegistration['from'], { run: string }>
 
@@ -144,7 +145,7 @@ async function fromExperiment(
   const refuse = (text: string) =>
     new ProblemError('not_found', `${text.replace(/^e/, 'E').slice(0, 400)}.`, { hint: outputsHint })
   const { row, ...files } = await findOutput(deps, actor, from, refuse)
-  authorize(actor, 'experiment:read', workloadTarget(row))
+  authorize(actor, 'experiment:read', workloadTarget(deps.cluster.state(), row))
   const copy = new OutputsCopy(deps, files)
   const lines = await Array.fromAsync(bounded(copy.entries()), manifestLine)
   const manifest = await deps.lease.put(Readable.from([Buffer.from(lines.join(''))]))

@@ -6,7 +6,7 @@ import type { Session, SessionInput } from '../../../contract/notebooks/session.
 import { userOf } from '../../api/access/actors.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { sharingOf } from '../../state/resources/visibility.ts'
-import { authorize, authorizeOwn, checkGuest, mayRead, workloadTarget } from '../../api/access/authorize.ts'
+import { authorize, authorizeOwn, checkGuest, mayRead } from '../../api/access/authorize.ts'
 import type { AuditService } from '../../api/cluster/audit.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { findResource } from '../../api/resources.ts'
@@ -27,11 +27,12 @@ import { resolveId } from '../../state/resources/ownership.ts'
 import { noteView } from '../../api/views.ts'
 import { idleStopAt } from '../../state/tasks/idle.ts'
 import { handedOverWarning } from './workspace-start.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
 export const mayOpen = (actor: Actor, row: SessionRow): boolean =>
   (row.session.shared || row.owner === userOf(actor)) &&
-  permits(actor, 'experiment:exec', workloadTarget(row))
+  permits(actor, 'experiment:exec', workloadTarget(cluster.state(), row))
 
 /** Starts, lists and opens sessions. The experiment routes stop and share them. */
 export class SessionService {
@@ -116,7 +117,7 @@ export class SessionService {
     const { cluster } = this.#deps
     const row = await this.#find(actor, ref, 'strong')
     const { id, owner, name } = row
-    checkGuest(actor, workloadTarget(row))
+    checkGuest(actor, workloadTarget(cluster.state(), row))
     if (!mayOpen(actor, row) || (notebook && owner !== userOf(actor)))
       throw new ProblemError(
         'forbidden',
@@ -160,7 +161,7 @@ export class SessionService {
     authorizeOwn(actor, 'experiment:read')
     await awaitConsistency(cluster, consistency)
     const all = [...sessionsOf(cluster.state(), 'ended'), ...sessionsOf(cluster.state(), 'active')]
-    return all.reverse().filter((row) => mayRead(actor, row))
+    return all.reverse().filter((row) => mayRead(cluster.state(), actor, row))
   }
 
   async #find(actor: Actor, ref: string, consistency: Consistency): Promise<SessionRow> {

@@ -1,6 +1,6 @@
-// A project moves to the trash with its runs.
+// A project is shared with its sharer's jobs, and moves to the trash with its runs.
 import type { Dependant } from '../../../contract/data/deletion.ts'
-import type { Actor } from '../../../contract/index.ts'
+import { type Actor, permits, ProblemError } from '../../../contract/index.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { mayForce } from '../../api/deletion/dependants.ts'
@@ -11,15 +11,28 @@ import {
   type TrashHandler,
 } from '../../api/deletion/plan.ts'
 import { planResourceDeletion, resourceTrash } from '../../api/deletion/resources.ts'
-import { ResourceService } from '../../api/resources.ts'
+import { ResourceService, type WriteOptions } from '../../api/resources.ts'
 import { applyDespiteRunning } from '../tracking/deletion.ts'
 import { dataOfRuns, mayPurgeRunsOf, purgeNow } from '../tracking/trash.ts'
-import { type ProjectRow, retainedProject } from '../../state/tracking/projects.ts'
+import { isDefaultProject, type ProjectRow, retainedProject } from '../../state/tracking/projects.ts'
 import { resourceTarget } from '../../state/core/references.ts'
 import { trackingOf } from '../../state/tracking/rules.ts'
-import type { TrashRow } from '../../state/state.ts'
+import type { State, TrashRow, WorkloadRow } from '../../state/state.ts'
 import { deleteOrphans } from '../../tracking/maintenance.ts'
 import { projectTable } from './state.ts'
+import type { Project, ProjectSharing } from '../../../contract/kinds/project.ts'
+import { authorizeOwn, ownTarget } from '../../api/access/authorize.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
+import { isUnmasked, namesOfProject, projectOfJob } from '../../state/workloads/projects.ts'
+import { projectLabel } from '../../store/metadata/archive-search.ts'
+
+/** Throws ProblemError `unsupported` during an upgrade from version 0.5. */
+export function checkJobSharesSupported(state: State): void {
+  if (!supportsLevel(state, 5))
+    throw new ProblemError('unsupported', "A project's jobs can be shared or offered only when all nodes are upgraded.", {
+      hint: 'See /docs/admin/upgrade in the console.',
+    })
+}
 
 export class ProjectService extends ResourceService<'project'> {
   override readonly trash: TrashHandler
@@ -41,6 +54,39 @@ export class ProjectService extends ResourceService<'project'> {
           await this.#destroy(actor, projectIn(entry), () => entries.purge(actor, [entry]))
       },
     }
+  }
+
+  /** Also gives new shares the actor's own jobs in the project, and returns their number. */
+  override async share(actor: Actor, ref: string, { jobs = {}, ...sharing }: ProjectSharing, options: WriteOptions = {}): Promise<Project> {
+    const { cluster } = this.#deps
+    const row = (await this.authorized(actor, ref, 'share')) as ProjectRow
+    if (Object.values(jobs).some((scope) => scope !== 'none')) {
+      authorizeOwn(actor, 'experiment:share')
+      checkJobSharesSupported(cluster.state())
+    }
+    if (!supportsLevel(cluster.state(), 5)) return super.share(actor, ref, sharing, options)
+    // A token for tracking has all scopes of projects, and must not open logs.
+    const mayShareJobs = permits(actor, 'experiment:share', ownTarget(actor))
+    const default_jobs = mayShareJobs && !isDefaultProject(row) ? 'masked' : 'none'
+    await cluster.propose({ type: 'project.share', id: row.id, sharing, jobs, default_jobs, if_version: options.ifVersion }, actor)
+    const own_jobs = mayShareJobs && (await this.#countJobs(userOf(actor), row))
+    return { ...this.written(actor, row.id), ...(own_jobs && { own_jobs }) }
+  }
+
+  async #countJobs(owner: string, project: ProjectRow): Promise<Project['own_jobs']> {
+    const { cluster } = this.#deps
+    const state = cluster.state()
+    const names = namesOfProject(state, project)
+    const counts = { masked: 0, all: 0 }
+    function count(row: WorkloadRow): void {
+      if (row.kind !== 'experiment' || row.trashed || row.owner !== owner || !names.includes(projectOfJob(row))) return
+      counts.all++
+      if (!isUnmasked(row)) counts.masked++
+    }
+    for (const row of state.workloads.values()) count(row)
+    const labels = [[`user:${owner}`], names.map(projectLabel)]
+    for await (const { workload } of cluster.archive().newestFirst(undefined, { labels })) count(workload)
+    return counts
   }
 
   override async delete(actor: Actor, ref: string, options: DeletionOptions = {}): Promise<void> {

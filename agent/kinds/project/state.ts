@@ -1,9 +1,10 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { allProjects, type ProjectRow, titleOf } from '../../state/tracking/projects.ts'
+import { allProjects, offerOf, type ProjectRow, titleOf, withoutJobShares } from '../../state/tracking/projects.ts'
 import type { KindTable } from '../../state/core/kind-table.ts'
 import { mayHaveNewRuns } from '../../state/tracking/rules.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
 import { isNamedBy } from '../../state/resources/ownership.ts'
+import { jobSharesOf } from '../../state/workloads/access.ts'
 
 export const projectTable: KindTable<'project'> = {
   deletion: 'trash',
@@ -36,7 +37,8 @@ export const projectTable: KindTable<'project'> = {
     const other = allProjects(tx.state).find(
       (one) => [one, row].every((each) => isNamedBy(each, row.owner)) && titleOf(one) === titleOf(row),
     )
-    if (!other) return row
+    // The name may have gained other jobs since the deletion.
+    if (!other) return withoutJobShares(row)
     throw new ProblemError(
       'already_exists',
       `Cannot restore the project ${row.id}, because ${other.id} has the title ${titleOf(row)}.`,
@@ -45,6 +47,11 @@ export const projectTable: KindTable<'project'> = {
   },
   status: {
     initial: (_, index) => ({ number: index }),
-    view: (_, row) => ({ number: (row as ProjectRow).status.number }),
+    view(state, given) {
+      const row = given as ProjectRow
+      const job_shares = jobSharesOf(state, row).map(({ names: _names, since: _since, ...share }) => share)
+      const offered_to = offerOf(row)?.to
+      return { number: row.status.number, ...(job_shares.length > 0 && { job_shares }), ...(offered_to && { offered_to }) }
+    },
   },
 }

@@ -13,7 +13,7 @@ import {
 import { message } from '../../../contract/messages/cluster.ts'
 import { currentOrigin, withOrigin } from '../../cluster-interface/origin.ts'
 import type { State, TaskRow } from '../../state/state.ts'
-import { workloadTarget, experimentFor, taskOf } from '../../api/access/authorize.ts'
+import { experimentFor, taskOf } from '../../api/access/authorize.ts'
 import { asOfNow } from '../../api/access/actors.ts'
 import type { AuditService } from '../../api/cluster/audit.ts'
 import type { ServiceDeps } from '../../api/context.ts'
@@ -21,6 +21,7 @@ import { KeepAlives } from './keep-alive.ts'
 import { serveShells, type Shells, shellsOf } from './peer.ts'
 import type { ShellOrder } from './session.ts'
 import { ShellSessions } from './sessions.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
 
 /** Identifies a shell by its task and a client-chosen ID. */
 export interface ShellRef {
@@ -140,7 +141,7 @@ function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): 
   const now = state.tasks.get(task)
   if (!row || now?.attempt !== attempt || now.state !== 'Running')
     return { code: 'task_ended', message: 'The task has ended.' }
-  if (permits(asOfNow(state, actor), 'experiment:exec', workloadTarget(row))) return undefined
+  if (permits(asOfNow(state, actor), 'experiment:exec', workloadTarget(state, row))) return undefined
   return { code: 'forbidden', message: 'You no longer have permission to run commands in this experiment.' }
 }
 

@@ -6,14 +6,14 @@ import type { State } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Caller } from './caller.ts'
 import { permits } from '../../../contract/index.ts'
-import { workloadTarget } from '../../api/access/authorize.ts'
 import { withoutLogQuotes } from '../../api/access/log-quotes.ts'
+import { workloadTarget } from '../../state/workloads/access.ts'
 
 export function runView(state: State, { user }: Caller, run: StoredRun): Run {
   const { id, name, owner, start_time, end_time, job } = run
   // The sharing of an archived experiment is not in the state, so only its owner and admins see the log line.
   const workload = state.workloads.get(job?.experiment ?? '')
-  const mayReadLog = permits(user, 'experiment:read', workload ? workloadTarget(workload) : { owner })
+  const mayReadLog = permits(user, 'experiment:read', workload ? workloadTarget(state, workload) : { owner })
   const reason = reasonView(run.reason)
   const fields = Object.groupBy(run.fields, ({ kind }) => kind)
   const record = (some: StoredRun['fields'] = []) =>

@@ -67,8 +67,9 @@ export const resourceRefs = new TableIndex<ResourceRow>((row) => [
 ])
 
 function projectKeys({ status }: ResourceRow): string[] {
-  const { number, aliases = [] } = status as { number: number; aliases?: number[] }
-  return [number, ...aliases].map((one) => `project-number:${one}`)
+  const { number, aliases = [], job_shares } = status as { number: number; aliases?: number[]; job_shares?: object[] }
+  const numbers = [number, ...aliases].map((one) => `project-number:${one}`)
+  return job_shares?.length ? [...numbers, 'shares-jobs'] : numbers
 }
 
 /** Indexes the trash by what its entries refer to, by `kind:KIND`, and by `owner:USER`. */

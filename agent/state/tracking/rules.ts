@@ -12,6 +12,8 @@ import { resourceKey } from '../core/references.ts'
 import type { State, TrackingBatchRow, TrackingRow, TrackingWrite } from '../state.ts'
 import { Transaction } from '../core/transaction.ts'
 import { sendAlert } from '../settings/notify.ts'
+import { joinProject } from '../workloads/projects.ts'
+import { hasHadGuests } from '../workloads/sharing.ts'
 
 /** Writers must wait while the retained batches take more than this many bytes. */
 export const maxBacklog = 48 << 20
@@ -52,13 +54,23 @@ export function append(tx: Transaction, command: CommandOf<'tracking.append'>): 
   const writes = command.writes.map((write) =>
     outOfDeletedProject(tx, spool ? inProject(tx, write) : fenced(tx, write)),
   )
-  for (const [at, write] of writes.entries())
+  for (const [at, write] of writes.entries()) {
     if (write.type === 'media' && write.alert) sendAlert(tx, `alert-${tx.index}-${at}`, write.alert)
+    followRun(tx, write, command.writes[at]?.sender?.task)
+  }
   const forwarded = spool && { forwarded: { ...head.forwarded, [spool.node]: spool.through } }
   const batch = { previous: head.last, time: Date.parse(tx.at), bytes }
   tx.put('trackingBatches', String(tx.index), { ...batch, writes })
   tx.put('tracking', 'self', { ...head, ...forwarded, last: tx.index, bytes: head.bytes + bytes })
   return { index: tx.index }
+}
+
+/** Lets a script choose the project of its job, unless another user may control the task. */
+function followRun(tx: Transaction, write: TrackingWrite, task = ''): void {
+  const number = write.type === 'create' ? write.run.project : write.type === 'join' && write.change.project
+  const project = number && projectByNumber(tx.state, number)
+  const job = project && tx.get('workloads', tx.get('tasks', task)?.workload ?? '')
+  if (job && !hasHadGuests(job)) joinProject(tx, job.id, project)
 }
 
 function fenced(tx: Transaction, { sender, ...write }: TrackingWrite): TrackingWrite {

@@ -11,7 +11,7 @@ import type { PastAttempt, State, StoredOutput, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'
 import { isSavable, unsavedOf } from '../tasks/unsaved.ts'
 import { userActorOf } from '../users/user-ids.ts'
-import { sharingOf } from '../resources/visibility.ts'
+import { workloadTarget } from './access.ts'
 import { withFiles } from '../tasks/attempts.ts'
 import { expiredOf } from '../deletion/retention.ts'
 import { discount } from '../storage/storage.ts'
@@ -87,7 +87,7 @@ export function pinOutputs(tx: Transaction, row: WorkloadRow, id: string): Store
 /** Whether a user may read the outputs of a workload now. */
 export function mayReadOutputs(state: State, user: string, row: WorkloadRow): boolean {
   const actor = userActorOf(state, user)
-  const target = { owner: row.owner, team: row.spec.team ?? null, sharing: sharingOf(row) }
+  const target = workloadTarget(state, row)
   return !row.trashed && (row.owner === user || (!!actor && permits(actor, 'artifact:read', target)))
 }
 

@@ -42,6 +42,10 @@ export interface WorkloadRow extends Versioned, AccountMark {
   readonly owner: string
   /** The user who submitted an experiment that now has another owner. */
   readonly handed_over_from?: string
+  /** The index of the entry that gave it its current owner. Earlier shares of its project do not include it. Needs state level 5. */
+  readonly received?: number
+  /** The project of an experiment, as `OWNER/NAME`. Absent if it was submitted below state level 5. See `projectOfJob`. */
+  readonly project?: string
   /** For a replica: see `Template.runs_as`. */
   readonly runs_as?: PolicySubject
   /** The IDs of the token that started it, and of that token's creators, if they are known. */

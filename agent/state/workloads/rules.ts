@@ -39,6 +39,7 @@ import { trailOf } from '../users/token-trail.ts'
 import { accountMark } from '../../migrations/rows/workloads.ts'
 import { volumeTeamsOf } from '../volumes/team-volumes.ts'
 import { withQuotaTeam } from '../quotas/quota-team.ts'
+import { projectMark } from './projects.ts'
 
 /** Ten seconds save no checkpoint of a real model. Sessions and endpoints write none, and should free their GPUs soon. */
 const gpuGraceSeconds = 120
@@ -95,6 +96,7 @@ export function create(
     ...(!!warnings?.length && { warnings }),
     ...(spec.description ? { description: spec.description } : {}),
     ...accountMark(tx.state),
+    ...(kind === 'experiment' && projectMark(tx.state, { owner, spec, ...(parent && { parent }) })),
     ...defaultsOf(tx, { kind, spec, ...(flow && { flow }) }),
   }
   tx.put('workloads', id, withQuotaTeam(tx.state, row))

@@ -84,7 +84,7 @@ export const archiveTotals: { [Name in keyof Groups]: (item: StoredItem) => Grou
 }
 
 /** Raise this if an existing index or total changes its meaning. A new name is noticed without it. */
-const revision = 2
+const revision = 3
 
 /** A node rebuilds indexes that were written with another version. */
 export const indexesVersion = crc32(

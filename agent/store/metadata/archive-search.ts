@@ -5,6 +5,8 @@ import { wordsOf } from '../../../contract/grammar/word-search.ts'
 import type { Actor } from '../../../contract/index.ts'
 import type { WorkloadRow } from '../../state/state.ts'
 import { sharingOf } from '../../state/resources/visibility.ts'
+import { jobLabel, jobLabelsFor } from '../../state/workloads/access.ts'
+import { projectOfJob, type ProjectTables } from '../../state/workloads/projects.ts'
 
 /** Lets a read skip records. It may still yield others, so the caller must check each one, and the access to it. */
 export interface ArchiveFilter {
@@ -14,7 +16,9 @@ export interface ArchiveFilter {
   readonly search?: string | undefined
 }
 
-/** Returns labels for a workload's possible readers, name and state, and `top` if it is an experiment without a parent. */
+export const projectLabel = (name: string): string => `project:${name}`
+
+/** Returns labels for a workload's possible readers, name, state and project, and `top` if it is an experiment without a parent. */
 export function labelsOf(row: WorkloadRow): string[] {
   if (row.trashed) return []
   const { visibility, shares } = sharingOf(row)
@@ -27,17 +31,19 @@ export function labelsOf(row: WorkloadRow): string[] {
   // Readers must be exact. A hidden record that matches a search would show in where a page ends.
   if (row.spec.team) labels.push(`${visibility === 'private' ? 'team-admin' : 'team'}:${row.spec.team}`)
   if (visibility === 'everyone') labels.push('everyone')
+  if (row.kind === 'experiment') labels.push(projectLabel(projectOfJob(row)), jobLabel(row))
   if (row.kind === 'experiment' && !row.parent) labels.push('top')
   return labels
 }
 
 /** Returns the groups of labels that every workload has if `levelOf` lets the actor see it. */
-export function labelsSeenBy(actor: Actor): string[][] {
+export function labelsSeenBy(state: ProjectTables, actor: Actor): string[][] {
   if (actor.kind !== 'user' || actor.role === 'admin') return []
   const teams = Object.entries(actor.teams ?? {}).flatMap(([team, role]) =>
     role === 'admin' ? [`team:${team}`, `team-admin:${team}`] : `team:${team}`,
   )
-  return [[`user:${actor.name}`, 'everyone', ...teams]]
+  const subjects = [`user:${actor.name}`, 'everyone', ...teams]
+  return [[...subjects, ...jobLabelsFor(state, subjects)]]
 }
 
 /**

@@ -34,7 +34,7 @@ import {
   trashedRuns,
 } from './trash.ts'
 import { applyBatches } from './writes.ts'
-import { runGroups } from './handover.ts'
+import { jobsWithRuns, runGroups } from './handover.ts'
 
 /** Lets an operation take a run's ID instead of its row number. It fails if the run has lost what it `needs`. */
 const byId =
@@ -149,6 +149,7 @@ const queries = {
   changedSettings: byId(changedSettingsIn),
   projectsAfterMove,
   runGroups,
+  jobsWithRuns,
 
   keys(db: Connection, project: number) {
     const runs = "runs WHERE project = ?1 AND kind = 'run' AND deleted_at ISNULL"

@@ -17,7 +17,7 @@ export function handoverVerb(admin: Command, tool: Tool): void {
   verb(
     admin,
     'hand-over',
-    "Give work to another user or team\n\nGives one resource or experiment, or all of a user's or team's work. IDs, shares and endpoint addresses keep working. Secrets, home volumes and gated models stay.",
+    "Give work to another user or team\n\nGives one resource or experiment, or all of a user's or team's work. A project takes its owner's runs and jobs along. IDs, shares and endpoint addresses keep working. Secrets, home volumes and gated models stay.",
   )
     .addArgument(new Argument('<kind>', 'Kind of object').choices(handoverKinds))
     .argument('<name>', 'Name or ID of the object')
@@ -35,23 +35,32 @@ export function handoverVerb(admin: Command, tool: Tool): void {
     )
 }
 
-/** Shows the plan, asks, and applies exactly that plan. Returns the result for the caller to print. */
-async function handOver(
-  terminal: Terminal,
-  client: Client,
-  request: Request,
-  { dryRun, yes }: DeletionOptions,
-) {
+function handOver(terminal: Terminal, client: Client, request: Request, options: DeletionOptions) {
   const body = { ...request, to: request.to.includes(':') ? request.to : `user:${request.to}` }
-  const plan = await client.call('handovers.create', { body: { ...body, dry_run: true } })
+  return confirmPlan(terminal, options, {
+    send: (step) => client.call('handovers.create', { body: { ...body, ...step } }),
+    question: `Hand this over to ${body.to}?`,
+    success: `Handed over to ${body.to}.`,
+  })
+}
+
+interface PlannedRequest {
+  readonly send: (step: { dry_run: true } | { digest: string }) => Promise<HandoverPlan>
+  readonly question: string
+  readonly success: string
+}
+
+/** Shows the plan, asks, and applies exactly that plan. Returns the result for the caller to print. */
+export async function confirmPlan(terminal: Terminal, { dryRun, yes }: DeletionOptions, request: PlannedRequest) {
+  const plan = await request.send({ dry_run: true })
   if (!plan.objects.some(({ to }) => to)) return { plan, text: `${planText(plan)}Nothing to hand over.\n` }
   if (dryRun)
     return { plan, text: `${planText(plan)}${commandsText(plan)}Dry run: nothing was handed over.\n` }
   terminal.err(planText(plan))
-  const question = () => confirm(terminal, `Hand this over to ${body.to}?`)
+  const question = () => confirm(terminal, request.question)
   await requireConfirmation(terminal, 'Handing over work', { yes, question })
-  const done = await client.call('handovers.create', { body: { ...body, digest: plan.digest } })
-  return { plan: done, text: `Handed over to ${body.to}.\n${commandsText(done)}` }
+  const done = await request.send({ digest: plan.digest })
+  return { plan: done, text: `${request.success}\n${commandsText(done)}` }
 }
 
 const columns: Column<HandoverObject>[] = [

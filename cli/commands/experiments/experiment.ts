@@ -144,6 +144,7 @@ function listVerbs(experiment: Command, tool: Tool): void {
     state?: RunState
     owner?: string
     name?: string
+    project?: string
     search?: string
     unsaved?: boolean
     limit: number
@@ -154,17 +155,19 @@ function listVerbs(experiment: Command, tool: Tool): void {
     )
     .option('--owner <user>', 'Filter by owner')
     .option('--name <name>', 'Filter by name')
+    .option('--project <name>', 'Filter by project (NAME or OWNER/NAME), and include steps and trials')
     .option('--search <words>', 'Filter by words in the name, ID, owner or tags')
     .option('--unsaved', 'List only experiments with unsaved files')
     .option('--limit <n>', 'Maximum number of experiments', integerOption(1, 100_000), 100)
     .action((options: ListOptions) =>
       connected(tool, options, async ({ client }) => {
-        const { state, owner, name, search } = options
-        const top_level = name || search || options.unsaved ? undefined : '1'
+        const { state, owner, name, project, search } = options
+        const top_level = name || project || search || options.unsaved ? undefined : '1'
         const page = await listAll(client, 'experiments.list', options, {
           state,
           owner,
           name,
+          project,
           search,
           top_level,
           unsaved: options.unsaved ? '1' : undefined,

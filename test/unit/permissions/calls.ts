@@ -98,6 +98,8 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'me.set_password': () => ({ body: { old: 'wrong', new: 'correct horse battery' } }),
   'teams.put': () => ({ body: { description: 'biologists' } }),
   'handovers.create': () => ({ body: { kind: 'user', ref: 'otto', to: 'user:admin', dry_run: true } }),
+  'projects.offer': () => ({ body: { to: 'otto', jobs: 'masked', dry_run: true } }),
+  'projects.accept_offer': () => ({ body: { dry_run: true } }),
   'teams.set_member': () => ({ params: { user: 'otto' }, body: { role: 'member' } }),
   'teams.remove_member': () => ({ params: { user: 'mia' } }),
   'tokens.create': () => ({ body: { name: 'laptop', scopes: ['token:create'] } }),

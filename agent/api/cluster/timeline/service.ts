@@ -132,7 +132,7 @@ async function readableJobs(
   for (const id of new Set(bars.flatMap(({ source }) => source?.job.id ?? []))) {
     const row = workloads.get(id)
     if (!row) sought.add(id)
-    else if (mayRead(actor, row)) readable.add(id)
+    else if (mayRead(cluster.state(), actor, row)) readable.add(id)
   }
   if (!sought.size) return readable
   for await (const { value } of cluster.archive().entries('gpuDay', dayRange(period))) {

@@ -19,7 +19,6 @@ import {
   type Split,
   Splitter,
 } from '../../../store/trees/split.ts'
-import { workloadTarget } from '../../access/authorize.ts'
 import { UserSlots } from '../../access/user-slots.ts'
 import type { Writer } from '../../blobs.ts'
 import type { ServiceDeps } from '../../context.ts'
@@ -30,6 +29,7 @@ import type { DeletionOptions, DeletionPlanner, ReleasedData } from '../plan.ts'
 import { holdersOf, storeManifest } from './manifests.ts'
 import { unaffectedReaders } from './readers.ts'
 import { lineageOf, type Scope, scopeOf } from './scope.ts'
+import { workloadTarget } from '../../../state/workloads/access.ts'
 
 interface MatchedTree {
   readonly row: WorkloadRow
@@ -56,7 +56,7 @@ export function outputsPlanner(deps: ServiceDeps): DeletionPlanner {
     const patterns = [...new Set(target.paths)]
     if (!patterns.length)
       throw new ProblemError('invalid_request', 'Name at least one path or pattern to delete.')
-    if (options.permanent && !mayForce(actor, workloadTarget(scope.root)))
+    if (options.permanent && !mayForce(actor, workloadTarget(state, scope.root)))
       throw new ProblemError(
         'forbidden',
         `Permission denied: only its owner or an admin can permanently delete outputs of ${scope.root.name}.`,
@@ -193,7 +193,7 @@ async function dependantsIn(
       ...one,
       target,
     })),
-    ...dependantViews(actor, state, pipelines, { name: target, access: workloadTarget(root) }),
+    ...dependantViews(actor, state, pipelines, { name: target, access: workloadTarget(state, root) }),
   ]
 }
 
@@ -229,7 +229,7 @@ async function apply(
   const { root, state, trees, patterns, unaffected } = selection
   using lease = deps.blobs.lease()
   const all = await pMap(trees, (one) => changeOf({ ...deps, lease }, one, options), { concurrency: 4 })
-  const force = !!options.force && affectedBy(selection).every((row) => mayForce(actor, workloadTarget(row)))
+  const force = !!options.force && affectedBy(selection).every((row) => mayForce(actor, workloadTarget(state, row)))
   const paths = patterns.join(', ').replace(/(?<=^.{200}).+/su, '…')
   const entries: string[] = []
   for (let at = 0; at < all.length; at += treesPerCommand) {

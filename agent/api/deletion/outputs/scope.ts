@@ -7,8 +7,9 @@ import { childrenOf, wholeFamily } from '../../../state/workloads/flows.ts'
 import { mayStillWrite } from '../../../state/deletion/output-deletion.ts'
 import { checkNotExpired } from '../../../state/deletion/retention.ts'
 import type { State, TaskRow, WorkloadRow } from '../../../state/state.ts'
-import { authorize, findExperiment, tasksOf, workloadTarget } from '../../access/authorize.ts'
+import { authorize, findExperiment, tasksOf } from '../../access/authorize.ts'
 import { withArchived } from '../../workloads/archive.ts'
+import { workloadTarget } from '../../../state/workloads/access.ts'
 
 /** The tasks whose outputs a deletion examines. */
 export interface Scope {
@@ -56,7 +57,7 @@ export async function scopeOf(cluster: Cluster, actor: Actor, target: DeletionTa
   const tasks = all.filter(
     (one) => !active.has(one) && !lineageOf(state, one.row).some((row) => skipped.has(row)),
   )
-  for (const { row } of tasks) authorize(actor, 'experiment:delete', workloadTarget(row))
+  for (const { row } of tasks) authorize(actor, 'experiment:delete', workloadTarget(cluster.state(), row))
   for (const { row } of active) skipped.add(row)
   return { root, state, tasks, skipped: [...skipped] }
 }

@@ -12,9 +12,10 @@ import { specToInput } from '../../../../contract/workload/spec-to-input.ts'
 import type { Cluster } from '../../../cluster-interface/cluster.ts'
 import type { WorkloadRow } from '../../../state/state.ts'
 import { userOf } from '../../access/actors.ts'
-import { authorize, workloadTarget } from '../../access/authorize.ts'
+import { authorize } from '../../access/authorize.ts'
 import { checkSameScript } from './same-script.ts'
 import { cannotResume, findJob } from './source.ts'
+import { workloadTarget } from '../../../state/workloads/access.ts'
 
 /** Another user's spec must not choose the secrets, volumes or queues that a job gets. */
 const harmlessFields = [
@@ -40,7 +41,7 @@ export async function continuation(
   await cluster.barrier()
   const { row } = await findJob(cluster, actor, ref)
   authorize(actor, 'experiment:create')
-  authorize(actor, 'experiment:read', workloadTarget(row))
+  authorize(actor, 'experiment:read', workloadTarget(cluster.state(), row))
   const base = omitFields(settingsOf(row, userOf(actor), given), [
     // A list replaces the earlier one, because two mounts cannot have the same target.
     ...Object.keys(given).filter((field) => Array.isArray(given[field])),

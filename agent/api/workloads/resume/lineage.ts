@@ -22,7 +22,7 @@ export async function lineage(
   const earlier: WorkloadRow[] = []
   for (let id = row.spec.resume; id && earlier.length < maxJobs; id = earlier[0]?.spec.resume) {
     const one = (await stateWith(cluster, [id])).workloads.get(id)
-    if (!one || !mayRead(actor, one)) break
+    if (!one || !mayRead(cluster.state(), actor, one)) break
     earlier.unshift(one)
   }
   const later = [row]
@@ -31,7 +31,7 @@ export async function lineage(
     if (later.length > maxJobs) break
     const live = workloadRefs.find(cluster.state().workloads, `resumes:${id}`)
     const archived = await cluster.archive().find('resume', id, maxJobs)
-    later.push(...[...archived.map(({ workload }) => workload), ...live].filter((one) => mayRead(actor, one)))
+    later.push(...[...archived.map(({ workload }) => workload), ...live].filter((one) => mayRead(cluster.state(), actor, one)))
   }
   const isFull = earlier.length === maxJobs || later.length > maxJobs
   return {

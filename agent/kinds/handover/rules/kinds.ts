@@ -12,6 +12,8 @@ import { environmentTable, isForAllUsers } from '../../environment/state.ts'
 import type { ResourceMove } from '../commands.ts'
 import { endpointNotes, movedEndpoint, whyEndpointStays } from './endpoints.ts'
 import { asPlainVolume } from '../../../state/volumes/workspaces.ts'
+import { type ProjectRow, withoutJobShares } from '../../../state/tracking/projects.ts'
+import { jobSharesOf } from '../../../state/workloads/access.ts'
 
 interface KindHandover {
   /** Returns why a resource cannot move. `state` has the earlier moves of the same handover, and `before` has none. */
@@ -30,7 +32,15 @@ export const kindHandovers: Readonly<Record<KindName, KindHandover>> = {
   notification: credential,
   compute: { whyStays: () => message('handover.compute') },
   dataset: {},
-  project: {},
+  // The former owner's later jobs of that name belong to another project.
+  project: {
+    moved: (_, next, { owner }) => (next.owner === owner ? next : withoutJobShares(next as ProjectRow, owner)),
+    notes(row, move, state) {
+      const ending = jobSharesOf(state, row as ProjectRow).filter(({ owner }) => owner === row.owner && owner !== move.owner)
+      const names = ending.map((share) => share.with).filter((subject) => subject !== `user:${move.owner}`)
+      return names.length ? [message('handover.job_shares', { names })] : []
+    },
+  },
   storage: {},
   template: {},
   endpoint: { whyStays: whyEndpointStays, moved: movedEndpoint, notes: endpointNotes },
