@@ -4,7 +4,7 @@
   import { allItems } from '../../contract/api/all-pages.ts'
   import { permits } from '../../contract/api/permission.ts'
   import { resourceClient } from '../../contract/api/resource-client.ts'
-  import type { Sharing } from '../../contract/api/sharing.ts'
+  import type { Project, ProjectSharing } from '../../contract/kinds/project.ts'
   import type { ResourceMetadata } from '../../contract/kinds/define.ts'
   import { type KindName, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
   import { problemText } from '../api/client.ts'
@@ -14,7 +14,7 @@
   import { t } from '../messages/resources.ts'
   import { words } from '../messages/words.ts'
   import SharingDialog from '../pages/sharing/SharingDialog.svelte'
-  import { sharingText } from '../pages/sharing/sharing.ts'
+  import { jobScopeOf, sharedJobsTexts, sharingText } from '../pages/sharing/sharing.ts'
   import Badge from '../ui/Badge.svelte'
   import Button from '../ui/Button.svelte'
   import DeleteDialog from '../ui/DeleteDialog.svelte'
@@ -88,8 +88,11 @@
     opened = undefined
     refresh()
   }
-  const share = ({ id }: ResourceMetadata, sharing: Sharing): Promise<string | undefined> =>
-    client.share(id, sharing).then(() => void notices.good(t.sharingSaved(id)), problemText)
+  const share = ({ id }: ResourceMetadata, sharing: ProjectSharing): Promise<string | undefined> =>
+    client.share(id, sharing).then((saved) => {
+      const jobs = kind === 'project' ? sharedJobsTexts(saved as Project, login.actor?.name) : []
+      return void notices.good([t.sharingSaved(id), ...jobs].join(' · '))
+    }, problemText)
 </script>
 
 {#snippet name(one: Resource)}
@@ -186,6 +189,7 @@
       team={resource.team}
       levels={definition.shareLevels}
       visible={definition.shareLevels[0] === 'read' || resource.team !== null}
+      usualJobs={kind === 'project' ? (subject) => jobScopeOf(resource as Project, login.actor?.name, subject) : undefined}
       save={(sharing) => share(resource, sharing)}
       {close}
     />

@@ -3,6 +3,17 @@ import { texts } from './language.ts'
 export const t = texts({
   handOver: ['Hand over', '移交'],
   handOverWork: ['Hand over work', '移交工作'],
+  offer: ['Offer to a new owner', '转让给新所有者'],
+  offerHint: [
+    'The receiver can see the project and its runs at once, and becomes the owner of this work by accepting it.',
+    '接收者可立即查看该项目及其运行，接受后即成为这些内容的所有者。',
+  ],
+  sendOffer: ['Send offer', '发起转让'],
+  offered: [(receiver: string) => `Offered to ${receiver}`, (receiver) => `已向 ${receiver} 发起转让`],
+  review: ['Review offer', '查看转让'],
+  accept: ['Accept', '接受'],
+  decline: ['Decline offer', '拒绝转让'],
+  withdraw: ['Withdraw offer', '撤回转让'],
   giver: ['User or deleted user', '用户或已删除的用户'],
   receiver: ['Receiver', '接收者'],
   choose: ['Choose…', '请选择…'],

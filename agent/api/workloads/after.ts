@@ -13,9 +13,7 @@ import type { Controller } from '../../controllers/controller.ts'
 import {
   awaitedBy,
   endStateOf,
-  failureReason,
   firstActive,
-  waitingReason,
 } from '../../state/workloads/awaited.ts'
 import { type CommandOf, system } from '../../state/commands.ts'
 import { workloadRefs } from '../../state/core/references.ts'
@@ -29,6 +27,7 @@ import { mayRead } from '../access/authorize.ts'
 import type { ServiceDeps, SpecStep } from '../context.ts'
 import { stateWith } from './archive.ts'
 import { findNamed, finalInputs } from './inputs.ts'
+import { failureReason, waitingReason } from '../../state/workloads/wait-reasons.ts'
 
 /** Replaces the names in `after` by IDs. */
 export const withAfter: SpecStep = async (deps, actor, spec) =>

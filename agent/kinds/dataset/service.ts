@@ -216,7 +216,7 @@ export class DatasetService extends ResourceService<'dataset'> {
       new ProblemError('not_found', `${text.replace(/^e/, 'E').slice(0, 400)}.`, { hint: outputsHint })
     const output = await findOutput(this.#deps, actor, from, refuse)
     const { row } = output
-    authorize(actor, 'experiment:read', workloadTarget(cluster.state(), row))
+    authorize(actor, 'experiment:read', workloadTarget(this.#deps.cluster.state(), row))
     const { sha256, bytes, warnings } = await treeFromOutputs(this.#deps, actor, output)
     const source = { experiment: row.id, name: row.name, path: from.path ?? null }
     return { upload: sha256, bytes, source: { ...source, ...(warnings && { warnings }) } }

@@ -30,9 +30,9 @@ import { handedOverWarning } from './workspace-start.ts'
 import { workloadTarget } from '../../state/workloads/access.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
-export const mayOpen = (actor: Actor, row: SessionRow): boolean =>
+export const mayOpen = (state: State, actor: Actor, row: SessionRow): boolean =>
   (row.session.shared || row.owner === userOf(actor)) &&
-  permits(actor, 'experiment:exec', workloadTarget(cluster.state(), row))
+  permits(actor, 'experiment:exec', workloadTarget(state, row))
 
 /** Starts, lists and opens sessions. The experiment routes stop and share them. */
 export class SessionService {
@@ -98,7 +98,7 @@ export class SessionService {
       saved: tree !== null,
     }))
     // The warnings name files, which only those who can enter the session may see.
-    const warnings = mayOpen(actor, row) ? warningsOf(row.name, row.session.notes ?? []) : []
+    const warnings = mayOpen(this.#deps.cluster.state(), actor, row) ? warningsOf(row.name, row.session.notes ?? []) : []
     warnings.push(...(row.warnings ?? []).map(noteView))
     warnings.push(...(row.model_notes ?? []).filter(({ key }) => key !== 'hub.mounted').map(noteView))
     return {
@@ -118,7 +118,7 @@ export class SessionService {
     const row = await this.#find(actor, ref, 'strong')
     const { id, owner, name } = row
     checkGuest(actor, workloadTarget(cluster.state(), row))
-    if (!mayOpen(actor, row) || (notebook && owner !== userOf(actor)))
+    if (!mayOpen(this.#deps.cluster.state(), actor, row) || (notebook && owner !== userOf(actor)))
       throw new ProblemError(
         'forbidden',
         `Permission denied: ${owner} has not let you into session ${name}.`,

@@ -1,6 +1,7 @@
 // Holds a job back until the jobs that it waits for have ended. The controller in api/workloads/after.ts ends the wait.
 import { isFinal, ProblemError, type StoredReason } from '../../../contract/index.ts'
-import { awaitedBy, waitingReason } from './awaited.ts'
+import { awaitedBy } from './awaited.ts'
+import { waitingReason } from './wait-reasons.ts'
 import type { CommandOf } from '../commands.ts'
 import type { WorkloadRow } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'

@@ -14,6 +14,7 @@
   import ResourcePage from '../ResourcePage.svelte'
   import { icon } from './icon.ts'
   import LinkRedirect from './LinkRedirect.svelte'
+  import ProjectActions from './ProjectActions.svelte'
   import ProjectDialog from './ProjectDialog.svelte'
 
   const { api, login, router } = getConsole()
@@ -29,8 +30,8 @@
   ]
 </script>
 
-{#snippet archived(project: Project)}{#if project.archived}<Badge>{t.archived}</Badge>{/if}{/snippet}
-{#snippet runs(project: Project)}{@render archived(project)}
+{#snippet badges(project: Project)}{#if project.archived}<Badge>{t.archived}</Badge>{/if}{#if project.offered_to}<Badge>{t.offeredTo(project.offered_to)}</Badge>{/if}{/snippet}
+{#snippet runs(project: Project)}{@render badges(project)}
   {counts.value ? runsOf(project) : unknown}{/snippet}
 {#snippet lastRun(project: Project)}<Time at={timeOf(lastRunOf(project))} relative />{/snippet}
 
@@ -39,13 +40,14 @@
         {projects}
       />{/if}{/snippet}
   {#snippet form(project, close)}<ProjectDialog {project} {close} />{/snippet}
-  {#snippet detail(project, buttons)}
+  {#snippet detail(project, buttons, refresh)}
+    {#snippet actions()}<ProjectActions {project} {refresh} />{@render buttons()}{/snippet}
     <PageHead
       title={project.id}
       parent={{ title: kindTitles.projects, href: href('projects') }}
-      actions={buttons}
+      {actions}
     >
-      {#snippet beside()}{#if project.title}<Badge>{project.title}</Badge>{/if}{@render archived(
+      {#snippet beside()}{#if project.title}<Badge>{project.title}</Badge>{/if}{@render badges(
           project,
         )}{/snippet}
       {#snippet below()}{#if project.description}<p class="plain-text">

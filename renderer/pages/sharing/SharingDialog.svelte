@@ -2,7 +2,7 @@
   import { untrack } from 'svelte'
   import type { Sharing } from '../../../contract/api/sharing.ts'
   import { type Level, visibilities, type Visibility } from '../../../contract/api/permission.ts'
-  import { levels as levelWords, t, visibilities as seenBy } from '../../messages/sharing.ts'
+  import { jobScopes, levels as levelWords, t, visibilities as seenBy } from '../../messages/sharing.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Field from '../../ui/Field.svelte'
@@ -10,6 +10,7 @@
   import { withoutShare, withShare } from './sharing.ts'
   import HandoverButton from '../users/HandoverButton.svelte'
   import type { HandoverRequest } from '../../../contract/data/handover.ts'
+  import { JobScope, type ProjectSharing } from '../../../contract/kinds/project.ts'
 
   interface Props {
     /** The shared object. */
@@ -22,14 +23,17 @@
     levels: readonly Level[]
     /** Whether to show the visibility setting. */
     visible?: boolean
+    /** For a project: returns which of the user's jobs a subject gets, unless the user chooses others. */
+    usualJobs?: ((subject: string) => JobScope) | undefined
     /** Resolves to an error message, or to undefined on success. */
-    save: (sharing: Sharing) => Promise<string | undefined>
+    save: (sharing: ProjectSharing) => Promise<string | undefined>
     close: () => void
   }
-  const { name, handover, sharing, team = null, levels, visible = false, save, close }: Props = $props()
+  const { name, handover, sharing, team = null, levels, visible = false, usualJobs, save, close }: Props = $props()
   let visibility = $state<Visibility>(untrack(() => sharing.visibility))
   let shares = $state.raw(untrack(() => sharing.shares))
   let kind = $state<'user' | 'team'>('user')
+  let chosenJobs = $state.raw<Record<string, JobScope>>({})
   let added = $state('')
   let level = $state<Level>(untrack(() => levels[0] ?? 'read'))
   const seen = $derived(visibilities.filter((one) => one !== 'team' || team !== null))
@@ -41,7 +45,8 @@
 
   function done() {
     if (added.trim()) add()
-    return save({ visibility, shares: [...shares] })
+    const jobs = Object.entries(chosenJobs).filter(([subject]) => shares.some((one) => one.with === subject))
+    return save({ visibility, shares: [...shares], ...(jobs.length > 0 && { jobs: Object.fromEntries(jobs) }) })
   }
 </script>
 
@@ -67,6 +72,15 @@
         >
           {words.remove}
         </Button>
+        {#if usualJobs}
+          <select
+            aria-label={t.jobsFor(share.with)}
+            value={chosenJobs[share.with] ?? usualJobs(share.with)}
+            onchange={({ currentTarget }) => (chosenJobs = { ...chosenJobs, [share.with]: currentTarget.value as JobScope })}
+          >
+            {#each JobScope.options as one (one)}<option value={one}>{jobScopes[one]}</option>{/each}
+          </select>
+        {/if}
       </li>
     {:else}<li>{t.noShares}</li>{/each}
   </ul>
@@ -81,6 +95,7 @@
     </select>
     <Button disabled={!added.trim()} onclick={add}>{words.add}</Button>
   </div>
+  {#if usualJobs}<p>{t.jobsHint}</p>{/if}
   {#snippet more()}{#if handover}<HandoverButton {...handover} closed={close} />{/if}{/snippet}
 </FormDialog>
 
@@ -95,6 +110,9 @@
     align-items: center;
     gap: 0.5rem;
     color: var(--text);
+  }
+  li select {
+    grid-column: 1 / -1;
   }
   .add {
     display: grid;

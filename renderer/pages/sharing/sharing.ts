@@ -1,4 +1,5 @@
 import type { Sharing } from '../../../contract/api/sharing.ts'
+import { isDefaultProject, type JobScope, type Project } from '../../../contract/kinds/project.ts'
 import { t } from '../../messages/sharing.ts'
 
 export type Share = Sharing['shares'][number]
@@ -11,6 +12,19 @@ export const withShare = (shares: readonly Share[], added: Share): Share[] => [
 
 export const withoutShare = (shares: readonly Share[], who: string): Share[] =>
   shares.filter((share) => share.with !== who)
+
+/** Returns which of a user's jobs a subject can read through a project, or would get with a new share. */
+export function jobScopeOf(project: Project, user: string | undefined, subject: string): JobScope {
+  if (!project.sharing.shares.some((share) => share.with === subject))
+    return isDefaultProject(project) ? 'none' : 'masked'
+  return project.job_shares?.find((share) => share.owner === user && share.with === subject)?.jobs ?? 'none'
+}
+
+/** Says how many of the user's jobs each subject can read. `project` is the response to a change of its sharing. */
+export const sharedJobsTexts = ({ job_shares = [], own_jobs }: Project, user: string | undefined): string[] =>
+  job_shares.flatMap(({ owner, with: subject, jobs }) =>
+    own_jobs && owner === user && jobs !== 'none' ? t.jobsShared(own_jobs[jobs], named(subject)) : [],
+  )
 
 /** Formats a subject: `user:ana` as `ana`, and `team:vision` as `team vision`. */
 export const named = (who: string): string =>

@@ -7,6 +7,8 @@
   import { getConsole } from '../../app/context.ts'
   import { t as deletion, effects, kindLabels } from '../../messages/deletion.ts'
   import { t } from '../../messages/handover.ts'
+  import { JobScope } from '../../../contract/kinds/project.ts'
+  import { jobScopes, t as sharing } from '../../messages/sharing.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import CodeBlock from '../../ui/CodeBlock.svelte'
@@ -22,10 +24,19 @@
   import TextField from '../../ui/TextField.svelte'
 
   /** Shows the plan of a handover, and applies exactly that plan. Without `ref`, it asks for a user's name. */
-  const { kind, ref, close }: { kind: HandoverRequest['kind']; ref?: string; close: () => void } = $props()
-  const { api, notices } = getConsole()
+  interface Props {
+    kind: HandoverRequest['kind']
+    ref?: string
+    /** Set if the owner of the project `ref` offers it, or its receiver accepts it. */
+    offer?: 'make' | 'accept'
+    usualJobs?: JobScope
+    close: () => void
+  }
+  const { kind, ref, offer, usualJobs = 'none', close }: Props = $props()
+  const { api, login, notices } = getConsole()
+  let jobs = $state(untrack(() => usualJobs))
   let giver = $state('')
-  let to = $state('')
+  let to = $state(untrack(() => (offer === 'accept' ? `user:${login.actor?.name}` : '')))
   let owner = $state('')
   let force = $state(false)
   let busy = $state(false)
@@ -43,8 +54,8 @@
   const receivers = $derived(
     [
       ...(accounts.value?.[0] ?? []).map(({ name }) => `user:${name}`),
-      ...teams.map(({ name }) => `team:${name}`),
-    ].filter((one) => kind !== 'user' || one !== `user:${ref ?? ''}`),
+      ...(offer ? [] : teams).map(({ name }) => `team:${name}`),
+    ].filter((one) => one !== `user:${offer ? login.actor?.name : kind === 'user' ? ref : ''}`),
   )
   const members = $derived(teams.find(({ name }) => to === `team:${name}`)?.members.map(({ user }) => user))
   const optionsOf = (first: string, names: string[]) =>
@@ -57,9 +68,20 @@
     force,
     ...(members?.includes(owner) && { owner }),
   })
+  /** Returns a function that sends the current choices. */
+  function sender(): (step: { dry_run: true } | { digest: string }) => Promise<HandoverPlan> {
+    const body = request
+    const params = { project: body.ref }
+    const offered = { to: to.replace(/^user:/, ''), jobs }
+    return (step) => {
+      if (offer === 'make') return api.call('projects.offer', { params, body: { ...offered, ...step } })
+      if (offer) return api.call('projects.accept_offer', { params, body: { force: body.force, ...step } })
+      return api.call('handovers.create', { body: { ...body, ...step } })
+    }
+  }
   const reading = $derived.by(() => {
-    const body = { ...request, dry_run: true }
-    return body.ref && to ? new Reading(() => api.call('handovers.create', { body })) : undefined
+    const send = sender()
+    return request.ref && to ? new Reading(() => send({ dry_run: true })) : undefined
   })
   $effect(() => {
     if (reading) untrack(() => void reading.refresh())
@@ -83,8 +105,8 @@
     busy = true
     failure = undefined
     try {
-      commands = (await api.call('handovers.create', { body: { ...request, digest } })).commands.join('\n')
-      notices.good(t.done(to))
+      commands = (await sender()({ digest })).commands.join('\n')
+      notices.good(offer === 'make' ? t.offered(to) : t.done(to))
       if (!commands) close()
     } catch (error) {
       failure = problemFrom(error)
@@ -107,14 +129,23 @@
       <p>{t.chown}</p>
       <CodeBlock code={commands} />
     {:else}
-      <p>{t.hint}</p>
+      <p>{offer === 'make' ? t.offerHint : t.hint}</p>
       {#if !ref}<TextField label={t.giver} bind:value={giver} />{/if}
-      <Select
+      {#if offer !== 'accept'}<Select
         label={t.receiver}
         options={optionsOf(t.choose, receivers)}
         current={to}
         select={(one) => (to = one)}
-      />
+      />{/if}
+      {#if offer === 'make'}
+        <Select
+          label={sharing.yourJobs}
+          options={JobScope.options.map((one) => [one, jobScopes[one]] as const)}
+          current={jobs}
+          select={(one) => (jobs = one as JobScope)}
+          width="20rem"
+        />
+      {/if}
       {#if members}
         <Select
           label={t.newOwner}
@@ -139,7 +170,7 @@
   {#snippet actions()}
     <Button disabled={busy} onclick={close}>{commands ? words.close : words.cancel}</Button>
     {#if !commands}<Button kind="primary" {busy} disabled={!isReady} onclick={() => void apply(plan!)}>
-        {t.handOver}
+        {offer ? { make: t.sendOffer, accept: t.accept }[offer] : t.handOver}
       </Button>{/if}
   {/snippet}
 </Dialog>

@@ -56,7 +56,7 @@ export function outputsPlanner(deps: ServiceDeps): DeletionPlanner {
     const patterns = [...new Set(target.paths)]
     if (!patterns.length)
       throw new ProblemError('invalid_request', 'Name at least one path or pattern to delete.')
-    if (options.permanent && !mayForce(actor, workloadTarget(state, scope.root)))
+    if (options.permanent && !mayForce(actor, workloadTarget(deps.cluster.state(), scope.root)))
       throw new ProblemError(
         'forbidden',
         `Permission denied: only its owner or an admin can permanently delete outputs of ${scope.root.name}.`,
