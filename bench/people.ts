@@ -92,7 +92,8 @@ export async function checkRows({ people, teams, experiments, checks }: PeopleOp
     const actor = reader.read(state, tokens[0] ?? '')
     const lists = Array.from({ length: 50 }, () => {
       const from = performance.now()
-      if (!actor || rows.filter((one) => mayRead(state, actor, one)).length === 0) throw new Error('nothing is seen')
+      if (!actor || rows.filter((one) => mayRead(state, actor, one)).length === 0)
+        throw new Error('nothing is seen')
       return performance.now() - from
     })
     return [

@@ -59,16 +59,17 @@ export function resourceVerbs(
           showAll(await api(connection).versions(ref, consistencyOf(options)), options),
         ),
       )
-  if (lacks('share')) shareOptions(
-    verb(group, 'share', `Change who can access ${one}`).argument('<name>', name),
-    shareLevels,
-  ).action((ref: string, options: ShareOptions) => {
-    const change = sharingChange(options)
-    return connected(tool, options, async (connection) => {
-      const { sharing } = await api(connection).get(ref)
-      show(await api(connection).share(ref, change(sharing)), options)
+  if (lacks('share'))
+    shareOptions(
+      verb(group, 'share', `Change who can access ${one}`).argument('<name>', name),
+      shareLevels,
+    ).action((ref: string, options: ShareOptions) => {
+      const change = sharingChange(options)
+      return connected(tool, options, async (connection) => {
+        const { sharing } = await api(connection).get(ref)
+        show(await api(connection).share(ref, change(sharing)), options)
+      })
     })
-  })
   if (lacks('delete')) deleteVerb(group, tool, kind, command)
 }
 

@@ -29,13 +29,17 @@ export const HandoverRequest = z
   .meta({ id: 'HandoverRequest' })
 export type HandoverRequest = z.output<typeof HandoverRequest>
 
-export const OfferAcceptance = HandoverRequest.pick({ force: true, dry_run: true, digest: true }).meta({ id: 'OfferAcceptance' })
+export const OfferAcceptance = HandoverRequest.pick({ force: true, dry_run: true, digest: true }).meta({
+  id: 'OfferAcceptance',
+})
 export type OfferAcceptance = z.output<typeof OfferAcceptance>
 
 export const OfferRequest = HandoverRequest.pick({ dry_run: true, digest: true })
   .extend({
     to: Name.describe('The user who can accept the project. They get read access to its runs at once.'),
-    jobs: JobScope.optional().describe('Which of your jobs go with it. Default: `masked`. Required for a default project.'),
+    jobs: JobScope.optional().describe(
+      'Which of your jobs go with it. Default: `masked`. Required for a default project.',
+    ),
   })
   .meta({ id: 'OfferRequest' })
 export type OfferRequest = z.output<typeof OfferRequest>

@@ -55,7 +55,9 @@ export const projectKind = defineKind({
     own_jobs: z
       .object({ masked: z.int(), all: z.int() })
       .optional()
-      .describe('The number of your jobs in the project. Only the response to a change of the sharing has it.'),
+      .describe(
+        'The number of your jobs in the project. Only the response to a change of the sharing has it.',
+      ),
   },
   versioned: false,
   shareLevels: ['read', 'run', 'write', 'admin'],

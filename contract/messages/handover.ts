@@ -4,8 +4,11 @@ import { type Args, listed, listedZh } from './format.ts'
 export const handover = templates({
   'user.received_work': [
     ({ who, owner, names }: Args<'who' | 'owner'> & { names: string[] }) =>
-      who === owner ? `${who} received work: ${listed(names)}` : `${who} handed over work to ${owner}: ${listed(names)}`,
-    ({ who, owner, names }) => who === owner ? `${who} 接收了：${listedZh(names)}` : `${who} 向 ${owner} 移交了：${listedZh(names)}`,
+      who === owner
+        ? `${who} received work: ${listed(names)}`
+        : `${who} handed over work to ${owner}: ${listed(names)}`,
+    ({ who, owner, names }) =>
+      who === owner ? `${who} 接收了：${listedZh(names)}` : `${who} 向 ${owner} 移交了：${listedZh(names)}`,
   ],
   'handover.credential': ['Credentials never move.', '凭据不会移交。'],
   'handover.home': ['Home volumes never move.', '主目录存储卷不会移交。'],

@@ -189,7 +189,9 @@
       team={resource.team}
       levels={definition.shareLevels}
       visible={definition.shareLevels[0] === 'read' || resource.team !== null}
-      usualJobs={kind === 'project' ? (subject) => jobScopeOf(resource as Project, login.actor?.name, subject) : undefined}
+      usualJobs={kind === 'project'
+        ? (subject) => jobScopeOf(resource as Project, login.actor?.name, subject)
+        : undefined}
       save={(sharing) => share(resource, sharing)}
       {close}
     />

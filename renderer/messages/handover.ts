@@ -14,6 +14,7 @@ export const t = texts({
   accept: ['Accept', '接受'],
   decline: ['Decline offer', '拒绝转让'],
   withdraw: ['Withdraw offer', '撤回转让'],
+  cancelFailed: ['Cannot cancel the offer', '无法取消转让'],
   giver: ['User or deleted user', '用户或已删除的用户'],
   receiver: ['Receiver', '接收者'],
   choose: ['Choose…', '请选择…'],

@@ -11,7 +11,8 @@ export const t = texts({
   jobs: ['Jobs', '作业'],
   noJobs: ['This project has no jobs that you can read.', '此项目中没有你可以读取的作业。'],
   newestJobs: [
-    (project: string) => `These are the newest jobs. To see all, run: submarine experiment list --project ${project}`,
+    (project: string) =>
+      `These are the newest jobs. To see all, run: submarine experiment list --project ${project}`,
     (project) => `仅显示最新的作业。要查看全部，请运行：submarine experiment list --project ${project}`,
   ],
   offeredTo: [(user: string) => `Offered to ${user}`, (user) => `待 ${user} 接受转让`],

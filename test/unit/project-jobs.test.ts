@@ -1,3 +1,6 @@
+import { mkdtempDisposable, readFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { admin } from '../../agent/api/testing/world.ts'
 import { Watch } from '../../agent/api/watch.ts'
@@ -34,8 +37,8 @@ async function beforeUpgrade<T>(work: () => Promise<T>): Promise<T> {
   world().report('node-1')
   return result
 }
-const asTask = (token: string | undefined, path: string, body: object) =>
-  all.served.fetch(`/api/v2${path}`, {
+const asTask = (token: string | undefined, route: string, body: object) =>
+  all.served.fetch(`/api/v2${route}`, {
     method: 'POST',
     headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
     body: JSON.stringify(body),
@@ -77,8 +80,9 @@ describe('sharing a project', () => {
     const mayMount = () => mayReadOutputs(state(), 'ben', state().workloads.get(id)!)
     await ok(all.ana, 'project share paper --with user:ben')
     await ok(ben, `experiment logs ${id}`)
-    const params = { experiment: id, task: 'worker-0', path: 'output/weights' }
-    expect(await (await ben.raw('experiments.artifact', { params })).text()).toBe('train')
+    await using directory = await mkdtempDisposable(path.join(tmpdir(), 'outputs-'))
+    await ok(ben, `experiment download ${id} --to ${directory.path}`)
+    expect(await readFile(path.join(directory.path, 'weights'), 'utf8')).toBe('train')
     await ok(ben, `experiment rerun ${id}`)
     expect([...state().workloads.values()].find(({ owner }) => owner === 'ben')?.spec.code).toEqual(code)
     await submit(ben, 'resumed', { resume: id })
@@ -92,11 +96,24 @@ describe('sharing a project', () => {
 
   it("gives a project's admin no shell, control or secret of a job", async () => {
     await all.ana.call('secrets.put', { params: { secret: 'key' }, body: { value: 'hunter2hunter2' } })
-    const id = await submit(all.ana, 'train', { project: 'paper', secrets: [{ name: 'ana/key', env: 'KEY' }] })
+    const id = await submit(all.ana, 'train', {
+      project: 'paper',
+      secrets: [{ name: 'ana/key', env: 'KEY' }],
+    })
     world().run(id)
     await ok(all.ana, 'project share paper --with user:ben --level admin')
-    for (const action of ['experiment:exec', 'experiment:stop', 'experiment:edit', 'experiment:share', 'experiment:delete', 'metric:write', 'log:read'] as const) {
-      const { allowed } = await ben.call('auth.can_i', { body: { action, target: { kind: 'experiment', id } } })
+    for (const action of [
+      'experiment:exec',
+      'experiment:stop',
+      'experiment:edit',
+      'experiment:share',
+      'experiment:delete',
+      'metric:write',
+      'log:read',
+    ] as const) {
+      const { allowed } = await ben.call('auth.can_i', {
+        body: { action, object: { kind: 'experiment', id } },
+      })
       expect(allowed, action).toBe(action === 'log:read')
     }
     expect(await refused(ben, `experiment retry ${id}`)).toContain('only ana or an admin')
@@ -144,7 +161,9 @@ describe('sharing a project', () => {
     await submit(all.ana, 'train')
     const token = world().apiToken('ana', { scopes: ['project:*'] })
     await ok({ token }, 'project share paper --with user:ben')
-    expect(await refused({ token }, 'project share paper --with user:ben --jobs')).toContain('experiment:share')
+    expect(await refused({ token }, 'project share paper --with user:ben --jobs')).toContain(
+      'experiment:share',
+    )
     expect(await refused({ token }, 'project share paper --offer-to ben --yes')).toContain('experiment:share')
     expect(await seenBy(ben)).toEqual([])
   })
@@ -202,7 +221,13 @@ describe('sharing a project', () => {
       body: { name: 'flow', type: 'pipeline', project: 'paper', steps },
     })
     for (const { name } of steps) {
-      const spec = { name, type: 'script', tags: [], roles: {}, ...(name === 'private' && { project: 'other' }) }
+      const spec = {
+        name,
+        type: 'script',
+        tags: [],
+        roles: {},
+        ...(name === 'private' && { project: 'other' }),
+      }
       const end = { state: 'Succeeded', reason: null } as const
       propose({ type: 'flow.record', id: `exp-${name}`, parent, child: { name }, spec, end })
     }
@@ -222,16 +247,23 @@ describe('sharing a project', () => {
 
 describe('handing over a project', () => {
   it('moves the offered jobs only when the receiver accepts, and names what the receiver cannot read', async () => {
-    await all.ana.call('datasets.put', { params: { dataset: 'cats' }, body: { upload: world().uploadTree({ a: 'a' }, 'user:ana') } })
+    await all.ana.call('datasets.put', {
+      params: { dataset: 'cats' },
+      body: { upload: world().uploadTree({ a: 'a' }, 'user:ana') },
+    })
     const old = await beforeUpgrade(() => finished(all.ana, 'old'))
     const train = await finished(all.ana, 'train', { project: 'paper', datasets: ['cats'] })
     propose({ type: 'workloads.archive', ids: [train] })
     const others = [old, await submit(all.ana, 'busy'), await finished(all.ana, 'unnamed', {})]
     await ok(all.ana, 'project share paper --with user:mallory')
-    expect(await ok(all.ana, 'project share paper --offer-to ben --yes')).toMatch(/ana\/cats.*ben cannot read it/)
+    expect(await ok(all.ana, 'project share paper --offer-to ben --yes')).toMatch(
+      /ana\/cats.*ben cannot read it/,
+    )
     expect([await ownerOf(train), await seenBy(ben)]).toEqual(['ana', []])
     expect(await ok(ben, 'project list')).toContain('offered to ben')
-    expect(await refused(all.mallory, 'project share ana/paper --accept --yes')).toContain('not offered to you')
+    expect(await refused(all.mallory, 'project share ana/paper --accept --yes')).toContain(
+      'not offered to you',
+    )
 
     const plan = await ok(ben, 'project share ana/paper --accept --yes')
     expect(plan).toMatch(/lose access to the jobs: user:mallory/)
@@ -274,7 +306,11 @@ describe('handing over a project', () => {
         world().finish(`${id}-worker-0`)
         return id
       })
-    const ids = [await logged('script', {}), await logged('named', { project: 'other' }), await finished(all.ana, 'train')]
+    const ids = [
+      await logged('script', {}),
+      await logged('named', { project: 'other' }),
+      await finished(all.ana, 'train'),
+    ]
     await ok(all.ana, 'project share paper --with user:ben --level admin')
     await ok(ben, 'project share ana/paper --with user:mallory --old-jobs')
     const plan = await ok(all.admin, 'admin hand-over project ana/paper --to ben --yes')

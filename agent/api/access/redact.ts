@@ -124,11 +124,7 @@ export function nodeSeenBy(actor: Actor, state: State, node: Node): Node {
 }
 
 /** Redacts task IDs in live usage data, such as the task of a GPU process. */
-export function liveSeenBy<T extends Live>(
-  actor: Actor,
-  state: State,
-  live: T,
-): T {
+export function liveSeenBy<T extends Live>(actor: Actor, state: State, live: T): T {
   if (!live.usage) return live
   const called = tasksFor(actor, state)
   const tasks = live.usage.tasks?.filter(({ task }) => called(task) === task)

@@ -8,6 +8,7 @@ import { emptyState } from '../../state/core/transaction.ts'
 import { oldJob, openArchive } from '../../store/testing/archive.ts'
 import { findExperiment, mayRead } from '../access/authorize.ts'
 import { type ExperimentFilter, listExperiments } from './list.ts'
+import type { ProjectRow } from '../../state/tracking/projects.ts'
 
 const user = (name: string, more: Partial<UserActor> = {}): Actor => ({
   kind: 'user',
@@ -27,7 +28,7 @@ const job = (n: number, fields: Partial<WorkloadRow>): Archived => ({
 })
 
 /** Returns a cluster whose agent has restarted since it archived these records. */
-async function clusterWith(records: readonly Archived[]) {
+async function clusterWith(records: readonly Archived[], state = emptyState) {
   const first = await openArchive()
   await first.db.indexes.build()
   for (const record of records) first.change(record)
@@ -35,7 +36,7 @@ async function clusterWith(records: readonly Archived[]) {
   await first.db.close()
   const store = await openArchive(first.directory)
   const cluster = {
-    state: () => emptyState,
+    state: () => state,
     archive: store.read,
     status: () => ({ applied: 1 }),
     peers: { liveness: () => new Map() },
@@ -99,7 +100,7 @@ test('lists the same archived experiments as a check of every record', { timeout
       [row.id, row.name, row.owner, ...row.spec.tags].some((part) => new RegExp(word, 'i').test(part))
     const expected = records
       .map(({ workload }) => workload)
-      .filter((row) => mayRead(world.log.state, actor, row) && !(top_level && row.parent))
+      .filter((row) => mayRead(emptyState, actor, row) && !(top_level && row.parent))
       .filter((row) => Object.entries(equal).every(([key, value]) => row[key as keyof WorkloadRow] === value))
       .filter((row) => search.split(' ').every((word) => has(row, word)))
     expect(await list(actor, { ...equal, search, top_level })).toEqual(expected.map(({ id }) => id).reverse())
@@ -186,4 +187,35 @@ test('searches the long tags of few live experiments at once', async () => {
   cluster.state = () => ({ ...emptyState, workloads })
   const search = () => list(user('ana'), { search: `${'a '.repeat(90)}zz` })
   expect(await maxPerTurn(() => get.mock.calls.length, search)).toBeLessThan(8)
+})
+
+test('finds the archived jobs of a project, and those that it shares, in the index', async () => {
+  const share = { owner: 'ana', names: ['ana/paper'], since: 1 }
+  const job_shares = [
+    { ...share, with: 'user:bob', jobs: 'masked' },
+    { ...share, with: 'team:nlp', jobs: 'all' },
+  ]
+  const project = {
+    kind: 'project',
+    id: 'ana/paper',
+    owner: 'ana',
+    team: null,
+    spec: {},
+    refs: [],
+    past: [],
+    sharing: { visibility: 'private', shares: job_shares.map((one) => ({ with: one.with, level: 'read' })) },
+    status: { number: 1, job_shares },
+  } as unknown as ProjectRow
+  const records = [
+    job(0, { owner: 'ana', project: 'ana/paper' }),
+    job(1, { owner: 'ana', project: undefined as never, spec: { ...spec, project: 'paper' } }),
+    job(2, { owner: 'cleo', project: 'ana/paper' }),
+    job(3, { owner: 'ana', project: 'ana/other' }),
+  ]
+  const [recent, old, ofCleo] = records.map(({ workload }) => workload.id)
+  const resources = emptyState.resources.set('project:ana/paper', project)
+  const { list } = await clusterWith(records, { ...emptyState, resources })
+  expect(await list(user('bob'), {})).toEqual([recent])
+  expect(await list(user('dan', { teams: { nlp: 'viewer' } }), {})).toEqual([old, recent])
+  expect(await list(admin, { project: 'ana/paper' })).toEqual([ofCleo, old, recent])
 })

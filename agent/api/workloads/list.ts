@@ -58,7 +58,8 @@ export async function listExperiments(
   const resource_version = position?.version ?? cluster.status().applied
   const live = cluster.peers.liveness()
   const words = wordsOf(query.search ?? '')
-  const project = query.project === undefined ? undefined : projectFilter(cluster.state(), actor, query.project)
+  const project =
+    query.project === undefined ? undefined : projectFilter(cluster.state(), actor, query.project)
   const items: ExperimentSummary[] = []
   const pageUntil = (after?: string) => ({
     items,
@@ -140,12 +141,7 @@ const cachedTextOf = memoize(searchTextOf)
  * Yields the live rows that match, and the archived rows that the indexes cannot rule out, newest first. The caller checks
  * the words of a search, because that can be slow.
  */
-async function* candidates(
-  cluster: Cluster,
-  actor: Actor,
-  query: Filter,
-  after: string | undefined,
-) {
+async function* candidates(cluster: Cluster, actor: Actor, query: Filter, after: string | undefined) {
   const state = cluster.state()
   const isMeant = (row: WorkloadRow) =>
     matches(row, query) &&

@@ -155,7 +155,10 @@ export class SessionGateway {
       throw new ProblemError('unauthenticated', 'You are not logged in to this session.')
     const { workloads, tasks } = this.#deps.cluster.state()
     const row = workloads.get(id)
-    if (row?.session?.origin !== origin.number || !mayOpen(this.#deps.cluster.state(), actor, row as SessionRow))
+    if (
+      row?.session?.origin !== origin.number ||
+      !mayOpen(this.#deps.cluster.state(), actor, row as SessionRow)
+    )
       throw new ProblemError('forbidden', 'You have no access to this session.')
     if (isFinal(row.state))
       throw new ProblemError(

@@ -77,9 +77,13 @@ export class OfferService {
   #checkTeam({ id, team }: ProjectRow, to: string): void {
     const receiver = userActorOf(this.#cluster.state(), to)
     if (team && receiver && !permits(receiver, 'project:create', { team }))
-      throw new ProblemError('conflict', `Project ${id} belongs to team ${team}, and ${to} is not a member.`, {
-        hint: 'Ask a team admin to add the user, or a cluster admin to hand the project over.',
-      })
+      throw new ProblemError(
+        'conflict',
+        `Project ${id} belongs to team ${team}, and ${to} is not a member.`,
+        {
+          hint: 'Ask a team admin to add the user, or a cluster admin to hand the project over.',
+        },
+      )
   }
 }
 

@@ -13,7 +13,13 @@ import { blobsOf } from '../../state/images/queries.ts'
 import { type ModelRow, treesOfModel } from '../../state/resources/models.ts'
 import { audienceOf, isNamedBy } from '../../state/resources/ownership.ts'
 import { projectByNumber, type ProjectRow, titleOf } from '../../state/tracking/projects.ts'
-import { refsOfSpec, resourceKey, resourceOf, resourceRefs, workloadRefs } from '../../state/core/references.ts'
+import {
+  refsOfSpec,
+  resourceKey,
+  resourceOf,
+  resourceRefs,
+  workloadRefs,
+} from '../../state/core/references.ts'
 import { contentOfResource, uploadsAmong } from '../../state/storage/resource-content.ts'
 import { usersOfUploads } from '../../state/deletion/upload-release.ts'
 import type { Archived, Ownership, ResourceRow, State, TrashRow, WorkloadRow } from '../../state/state.ts'
@@ -128,23 +134,22 @@ export class Handover {
 
   /** Steps and trials follow their top-level experiment. They move before it, so that a repetition finds the rest. */
   async addWorkloads(all: () => AsyncIterable<Archived>, ofProject?: ProjectJobs): Promise<void> {
-    const concerned: string[] = []
     const parents = new Map<string, string>()
     const roots = new Map<string, WorkloadRow>()
+    const concerned: string[] = []
     for await (const { workload: row } of all()) {
+      const isIncluded = ofProject ? row.owner === ofProject.owner : this.#includes(ownershipOf(row), row.id)
       if (row.parent) parents.set(row.id, row.parent)
-      if (row.kind === 'experiment' && !row.trashed && (ofProject?.concerns(row) ?? this.#includes(ownershipOf(row), row.id)))
-        concerned.push(row.id)
+      else if (row.kind === 'experiment' && !row.trashed && isIncluded) roots.set(row.id, row)
+      if (isIncluded && ofProject?.concerns(row)) concerned.push(row.id)
     }
-    const rootOf = (id: string): string => {
-      const parent = parents.get(id)
-      return parent ? rootOf(parent) : id
-    }
-    const rootIds = new Set(concerned.map(rootOf))
-    for await (const { workload: row } of all()) if (rootIds.has(row.id)) roots.set(row.id, row)
+    const rootOf = (id = ''): WorkloadRow | undefined =>
+      parents.has(id) ? rootOf(parents.get(id)) : roots.get(id)
+    const wanted = new Set(concerned.map(rootOf))
+    for (const [id, row] of roots) if (ofProject && !wanted.has(row)) roots.delete(id)
     for await (const record of all()) {
       const { workload: row, tasks } = record
-      const root = roots.get(rootOf(row.id))
+      const root = rootOf(row.id)
       const move = root && this.#moveOf(row.id, ownershipOf(row))
       const bytes = tasks.reduce((sum, task) => sum + storedBytesOf(task), 0)
       const object = { kind: 'experiment', bytes, team: row.spec.team ?? null, count: Number(!row.parent) }
@@ -169,10 +174,18 @@ export class Handover {
   addUnreadableInputs(): void {
     for (const [user, some] of Map.groupBy(this.workloads, ({ move }) => move.owner)) {
       const receiver = userActorOf(this.#state, user)
-      const refs = new Set(some.flatMap(({ record: { workload } }) => refsOfSpec(workload.spec, workload.owner)))
+      const refs = new Set(
+        some.flatMap(({ record: { workload } }) => refsOfSpec(workload.spec, workload.owner)),
+      )
       for (const row of [...refs].flatMap((ref) => this.#state.resources.get(ref) ?? []))
-        if (['dataset', 'model', 'environment'].includes(row.kind) && receiver && !mayKnowResource(receiver, row))
-          this.#list({ kind: row.kind, name: row.id, bytes: 0 }, undefined, [message('handover.unreadable', { user })])
+        if (
+          ['dataset', 'model', 'environment'].includes(row.kind) &&
+          receiver &&
+          !mayKnowResource(receiver, row)
+        )
+          this.#list({ kind: row.kind, name: row.id, bytes: 0 }, undefined, [
+            message('handover.unreadable', { user }),
+          ])
     }
   }
 

@@ -8,8 +8,8 @@ import { isMovable } from './rules/workloads.ts'
 export class ProjectJobs {
   /** Whether an owner has offered the project. The receiver then sees the plan, and must not see the jobs that stay. */
   readonly isOffer: boolean
+  readonly owner: string
   readonly #state: State
-  readonly #owner: string
   readonly #names: readonly string[]
   readonly #withRuns: ReadonlySet<string>
   readonly #scope: JobScope
@@ -18,15 +18,15 @@ export class ProjectJobs {
   constructor(state: State, project: ProjectRow, withRuns: readonly string[], offered: JobScope | undefined) {
     this.isOffer = !!offered
     this.#state = state
-    this.#owner = project.owner
+    this.owner = project.owner
     this.#names = namesOfProject(state, project)
     this.#withRuns = new Set(withRuns)
     this.#scope = offered ?? 'all'
   }
 
-  /** Whether the plan must account for a job, because it is in the project or has runs there. */
+  /** Whether the plan must account for a job of the owner, because it is in the project or has runs there. */
   concerns(row: WorkloadRow): boolean {
-    return row.owner === this.#owner && (this.#isIn(row) || this.#withRuns.has(row.id))
+    return this.#isIn(row) || this.#withRuns.has(row.id)
   }
 
   /** Returns why a top-level job stays, although the plan concerns it or one of its children. */

@@ -54,7 +54,12 @@ export class HandoverService {
   async preview(actor: Actor, request: HandoverRequest, offered: JobScope): Promise<HandoverPlan> {
     const { digest, objects } = await this.#checkedPlan(actor, { ...request, force: true }, offered)
     const isShown = ({ code }: { code: string }) => code !== 'same_name' && code !== 'full_id'
-    return { digest, objects: objects.map((one) => ({ ...one, notes: one.notes.filter(isShown) })), charged: [], commands: [] }
+    return {
+      digest,
+      objects: objects.map((one) => ({ ...one, notes: one.notes.filter(isShown) })),
+      charged: [],
+      commands: [],
+    }
   }
 
   /** Like `create`, for a caller that has authorized the handover. `offered` is set if it accepts an offer. */
@@ -95,7 +100,9 @@ export class HandoverService {
     const state = cluster.state()
     const handover = new Handover(state, request, scope)
     handover.addResources(actorName(actor), runs)
-    const project = request.kind === 'project' && (state.resources.get(handover.resources[0]?.id ?? '') as ProjectRow | undefined)
+    const project =
+      request.kind === 'project' &&
+      (state.resources.get(handover.resources[0]?.id ?? '') as ProjectRow | undefined)
     const withRuns = project && runs.length ? await tracking.read('jobsWithRuns', project.status.number) : []
     const jobs = project ? new ProjectJobs(state, project, withRuns, offered) : undefined
     await handover.addWorkloads(() => allWorkloads(cluster), jobs)

@@ -12,7 +12,8 @@ import type { ProjectCommand } from './commands.ts'
 
 export const projectRules: Rules<ProjectCommand> = { 'project.share': shareProject, 'project.offer': offer }
 
-const projectOf = (tx: Transaction, id: string) => tx.getOrThrow('resources', `project:${id}`, 'project') as ProjectRow
+const projectOf = (tx: Transaction, id: string) =>
+  tx.getOrThrow('resources', `project:${id}`, 'project') as ProjectRow
 
 const putStatus = (tx: Transaction, row: ProjectRow, status: ProjectRow['status']) =>
   tx.put('resources', resourceKey(row), { ...row, status })
@@ -35,7 +36,9 @@ function shareProject(tx: Transaction, command: Omit<CommandOf<'project.share'>,
   ])
   const names = namesOfProject(tx.state, row)
   const added = [...chosen].flatMap(([subject, scope]) =>
-    scope === 'none' || subject === tx.actor ? [] : { owner: tx.who, with: subject, jobs: scope, names, since: tx.index },
+    scope === 'none' || subject === tx.actor
+      ? []
+      : { owner: tx.who, with: subject, jobs: scope, names, since: tx.index },
   )
   const kept = inForce.filter((one) => !(one.owner === tx.who && chosen.has(one.with)))
   const { offer: _, ...status } = row.status

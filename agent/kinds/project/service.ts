@@ -29,9 +29,13 @@ import { projectLabel } from '../../store/metadata/archive-search.ts'
 /** Throws ProblemError `unsupported` during an upgrade from version 0.5. */
 export function checkJobSharesSupported(state: State): void {
   if (!supportsLevel(state, 5))
-    throw new ProblemError('unsupported', "A project's jobs can be shared or offered only when all nodes are upgraded.", {
-      hint: 'See /docs/admin/upgrade in the console.',
-    })
+    throw new ProblemError(
+      'unsupported',
+      "A project's jobs can be shared or offered only when all nodes are upgraded.",
+      {
+        hint: 'See /docs/admin/upgrade in the console.',
+      },
+    )
 }
 
 export class ProjectService extends ResourceService<'project'> {
@@ -57,7 +61,12 @@ export class ProjectService extends ResourceService<'project'> {
   }
 
   /** Also gives new shares the actor's own jobs in the project, and returns their number. */
-  override async share(actor: Actor, ref: string, { jobs = {}, ...sharing }: ProjectSharing, options: WriteOptions = {}): Promise<Project> {
+  override async share(
+    actor: Actor,
+    ref: string,
+    { jobs = {}, ...sharing }: ProjectSharing,
+    options: WriteOptions = {},
+  ): Promise<Project> {
     const { cluster } = this.#deps
     const row = (await this.authorized(actor, ref, 'share')) as ProjectRow
     if (Object.values(jobs).some((scope) => scope !== 'none')) {
@@ -68,7 +77,10 @@ export class ProjectService extends ResourceService<'project'> {
     // A token for tracking has all scopes of projects, and must not open logs.
     const mayShareJobs = permits(actor, 'experiment:share', ownTarget(actor))
     const default_jobs = mayShareJobs && !isDefaultProject(row) ? 'masked' : 'none'
-    await cluster.propose({ type: 'project.share', id: row.id, sharing, jobs, default_jobs, if_version: options.ifVersion }, actor)
+    await cluster.propose(
+      { type: 'project.share', id: row.id, sharing, jobs, default_jobs, if_version: options.ifVersion },
+      actor,
+    )
     const own_jobs = mayShareJobs && (await this.#countJobs(userOf(actor), row))
     return { ...this.written(actor, row.id), ...(own_jobs && { own_jobs }) }
   }
@@ -79,7 +91,13 @@ export class ProjectService extends ResourceService<'project'> {
     const names = namesOfProject(state, project)
     const counts = { masked: 0, all: 0 }
     function count(row: WorkloadRow): void {
-      if (row.kind !== 'experiment' || row.trashed || row.owner !== owner || !names.includes(projectOfJob(row))) return
+      if (
+        row.kind !== 'experiment' ||
+        row.trashed ||
+        row.owner !== owner ||
+        !names.includes(projectOfJob(row))
+      )
+        return
       counts.all++
       if (!isUnmasked(row)) counts.masked++
     }

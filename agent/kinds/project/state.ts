@@ -1,5 +1,11 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { allProjects, offerOf, type ProjectRow, titleOf, withoutJobShares } from '../../state/tracking/projects.ts'
+import {
+  allProjects,
+  offerOf,
+  type ProjectRow,
+  titleOf,
+  withoutJobShares,
+} from '../../state/tracking/projects.ts'
 import type { KindTable } from '../../state/core/kind-table.ts'
 import { mayHaveNewRuns } from '../../state/tracking/rules.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
@@ -51,7 +57,11 @@ export const projectTable: KindTable<'project'> = {
       const row = given as ProjectRow
       const job_shares = jobSharesOf(state, row).map(({ names: _names, since: _since, ...share }) => share)
       const offered_to = offerOf(row)?.to
-      return { number: row.status.number, ...(job_shares.length > 0 && { job_shares }), ...(offered_to && { offered_to }) }
+      return {
+        number: row.status.number,
+        ...(job_shares.length > 0 && { job_shares }),
+        ...(offered_to && { offered_to }),
+      }
     },
   },
 }

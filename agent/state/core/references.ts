@@ -67,7 +67,11 @@ export const resourceRefs = new TableIndex<ResourceRow>((row) => [
 ])
 
 function projectKeys({ status }: ResourceRow): string[] {
-  const { number, aliases = [], job_shares } = status as { number: number; aliases?: number[]; job_shares?: object[] }
+  const {
+    number,
+    aliases = [],
+    job_shares,
+  } = status as { number: number; aliases?: number[]; job_shares?: object[] }
   const numbers = [number, ...aliases].map((one) => `project-number:${one}`)
   return job_shares?.length ? [...numbers, 'shares-jobs'] : numbers
 }

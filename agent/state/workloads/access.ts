@@ -54,7 +54,8 @@ export function jobSharesOf(state: ProjectTables, project: ProjectRow): JobShare
 }
 
 /** Every access check needs this, so it is cached until one of its tables changes. */
-export const jobSharesByLabel = ({ resources, users, teams }: ProjectTables) => cached(resources)(users)(teams)
+export const jobSharesByLabel = ({ resources, users, teams }: ProjectTables) =>
+  cached(resources)(users)(teams)
 
 const cached = memoize((resources: State['resources']) =>
   memoize((users: State['users']) =>

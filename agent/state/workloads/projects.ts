@@ -49,6 +49,7 @@ export function namesOfProject(state: ProjectTables, project: ProjectRow): strin
   // As for runs, a name comes before a title, unless its project was handed over and is closed to the former owner.
   const other = named(title)
   const user = userActorOf(state, owner)
-  const isTaken = other && (other.owner === owner || !user || permits(user, 'project:log', resourceTarget(other)))
+  const isTaken =
+    other && (other.owner === owner || !user || permits(user, 'project:log', resourceTarget(other)))
   return isTaken ? names : [...names, title]
 }

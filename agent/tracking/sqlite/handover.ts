@@ -28,7 +28,10 @@ export const runGroups = (db: Connection, workloads?: readonly string[]): RunGro
 /** Returns the IDs of the workloads that have runs in a project. */
 export const jobsWithRuns = (db: Connection, project: number): string[] =>
   db
-    .all<{ workload: string }>('SELECT DISTINCT workload FROM runs WHERE project = ? AND workload NOTNULL AND deleted_at ISNULL', project)
+    .all<{ workload: string }>(
+      'SELECT DISTINCT workload FROM runs WHERE project = ? AND workload NOTNULL AND deleted_at ISNULL',
+      project,
+    )
     .map(({ workload }) => workload)
 
 export function handOver(

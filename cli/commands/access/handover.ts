@@ -51,7 +51,11 @@ interface PlannedRequest {
 }
 
 /** Shows the plan, asks, and applies exactly that plan. Returns the result for the caller to print. */
-export async function confirmPlan(terminal: Terminal, { dryRun, yes }: DeletionOptions, request: PlannedRequest) {
+export async function confirmPlan(
+  terminal: Terminal,
+  { dryRun, yes }: DeletionOptions,
+  request: PlannedRequest,
+) {
   const plan = await request.send({ dry_run: true })
   if (!plan.objects.some(({ to }) => to)) return { plan, text: `${planText(plan)}Nothing to hand over.\n` }
   if (dryRun)

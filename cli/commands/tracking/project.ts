@@ -7,7 +7,11 @@ export const projectCommand: KindCommand<'project'> = {
   summary: 'Manage projects, which group runs',
   columns: [
     { title: 'MLFLOW ID', cell: ({ number }) => String(number) },
-    { title: 'STATE', cell: ({ archived, offered_to }) => (archived ? 'archived' : 'active') + (offered_to ? plain(`, offered to ${offered_to}`) : '') },
+    {
+      title: 'STATE',
+      cell: ({ archived, offered_to }) =>
+        (archived ? 'archived' : 'active') + (offered_to ? plain(`, offered to ${offered_to}`) : ''),
+    },
     { title: 'DESCRIPTION', cell: ({ description, title }) => plain(description || (title ?? '-')) },
   ],
   details: projectAccessText,

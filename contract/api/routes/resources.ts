@@ -13,7 +13,9 @@ function routesOf<K extends KindName>(kind: K) {
   const plural: Kind<K>['plural'] = kinds[kind].plural
   const reply: Kind<K>['resource'] = kinds[kind].resource
   const body: Kind<K>['input'] = kinds[kind].input
-  const sharing = (kind === 'project' ? ProjectSharing : Sharing) as K extends 'project' ? typeof ProjectSharing : typeof Sharing
+  const sharing = (kind === 'project' ? ProjectSharing : Sharing) as K extends 'project'
+    ? typeof ProjectSharing
+    : typeof Sharing
   const items = z.array(reply)
   const path = `/${plural}/{${kind}}` as const
   const one = `${/^[aeiou]/.test(kind) ? 'an' : 'a'} ${kind}`

@@ -30,7 +30,9 @@
   ]
 </script>
 
-{#snippet badges(project: Project)}{#if project.archived}<Badge>{t.archived}</Badge>{/if}{#if project.offered_to}<Badge>{t.offeredTo(project.offered_to)}</Badge>{/if}{/snippet}
+{#snippet badges(project: Project)}{#if project.archived}<Badge>
+      {t.archived}
+    </Badge>{/if}{#if project.offered_to}<Badge>{t.offeredTo(project.offered_to)}</Badge>{/if}{/snippet}
 {#snippet runs(project: Project)}{@render badges(project)}
   {counts.value ? runsOf(project) : unknown}{/snippet}
 {#snippet lastRun(project: Project)}<Time at={timeOf(lastRunOf(project))} relative />{/snippet}
@@ -42,11 +44,7 @@
   {#snippet form(project, close)}<ProjectDialog {project} {close} />{/snippet}
   {#snippet detail(project, buttons, refresh)}
     {#snippet actions()}<ProjectActions {project} {refresh} />{@render buttons()}{/snippet}
-    <PageHead
-      title={project.id}
-      parent={{ title: kindTitles.projects, href: href('projects') }}
-      {actions}
-    >
+    <PageHead title={project.id} parent={{ title: kindTitles.projects, href: href('projects') }} {actions}>
       {#snippet beside()}{#if project.title}<Badge>{project.title}</Badge>{/if}{@render badges(
           project,
         )}{/snippet}

@@ -5,7 +5,6 @@
   import { t } from '../../messages/projects.ts'
   import HandoverDialog from '../../pages/users/HandoverDialog.svelte'
   import Button from '../../ui/Button.svelte'
-  import { problemText } from '../../api/client.ts'
   import ProjectJobs from './ProjectJobs.svelte'
 
   /** The buttons that list a project's jobs, and that make, accept or cancel its offer. */
@@ -13,7 +12,9 @@
   const { api, login, notices } = getConsole()
   let opened = $state<'jobs' | 'make' | 'accept'>()
   const isReceiver = $derived(!!project.offered_to && project.offered_to === login.actor?.name)
-  const isOwner = $derived(login.owns(project) && login.may('projects.offer', { ...project, belongsToTeam: true }))
+  const isOwner = $derived(
+    login.owns(project) && login.may('projects.offer', { ...project, belongsToTeam: true }),
+  )
 
   function close() {
     opened = undefined
@@ -22,7 +23,7 @@
   const cancel = () =>
     api
       .call('projects.cancel_offer', { params: { project: project.id } })
-      .then(refresh, (error: unknown) => notices.bad(problemText(error)))
+      .then(refresh, (error: unknown) => notices.bad(offers.cancelFailed, error))
 </script>
 
 <Button onclick={() => (opened = 'jobs')}>{t.jobs}</Button>
@@ -33,5 +34,11 @@
 {:else if isOwner}<Button onclick={() => (opened = 'make')}>{offers.offer}</Button>{/if}
 {#if opened === 'jobs'}<ProjectJobs project={project.id} {close} />
 {:else if opened}
-  <HandoverDialog kind="project" ref={project.id} offer={opened} usualJobs={isDefaultProject(project) ? 'none' : 'masked'} {close} />
+  <HandoverDialog
+    kind="project"
+    ref={project.id}
+    offer={opened}
+    usualJobs={isDefaultProject(project) ? 'none' : 'masked'}
+    {close}
+  />
 {/if}

@@ -29,7 +29,17 @@
     save: (sharing: ProjectSharing) => Promise<string | undefined>
     close: () => void
   }
-  const { name, handover, sharing, team = null, levels, visible = false, usualJobs, save, close }: Props = $props()
+  const {
+    name,
+    handover,
+    sharing,
+    team = null,
+    levels,
+    visible = false,
+    usualJobs,
+    save,
+    close,
+  }: Props = $props()
   let visibility = $state<Visibility>(untrack(() => sharing.visibility))
   let shares = $state.raw(untrack(() => sharing.shares))
   let kind = $state<'user' | 'team'>('user')
@@ -46,7 +56,11 @@
   function done() {
     if (added.trim()) add()
     const jobs = Object.entries(chosenJobs).filter(([subject]) => shares.some((one) => one.with === subject))
-    return save({ visibility, shares: [...shares], ...(jobs.length > 0 && { jobs: Object.fromEntries(jobs) }) })
+    return save({
+      visibility,
+      shares: [...shares],
+      ...(jobs.length > 0 && { jobs: Object.fromEntries(jobs) }),
+    })
   }
 </script>
 
@@ -76,7 +90,8 @@
           <select
             aria-label={t.jobsFor(share.with)}
             value={chosenJobs[share.with] ?? usualJobs(share.with)}
-            onchange={({ currentTarget }) => (chosenJobs = { ...chosenJobs, [share.with]: currentTarget.value as JobScope })}
+            onchange={({ currentTarget }) =>
+              (chosenJobs = { ...chosenJobs, [share.with]: currentTarget.value as JobScope })}
           >
             {#each JobScope.options as one (one)}<option value={one}>{jobScopes[one]}</option>{/each}
           </select>

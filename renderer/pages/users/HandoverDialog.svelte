@@ -132,11 +132,11 @@
       <p>{offer === 'make' ? t.offerHint : t.hint}</p>
       {#if !ref}<TextField label={t.giver} bind:value={giver} />{/if}
       {#if offer !== 'accept'}<Select
-        label={t.receiver}
-        options={optionsOf(t.choose, receivers)}
-        current={to}
-        select={(one) => (to = one)}
-      />{/if}
+          label={t.receiver}
+          options={optionsOf(t.choose, receivers)}
+          current={to}
+          select={(one) => (to = one)}
+        />{/if}
       {#if offer === 'make'}
         <Select
           label={sharing.yourJobs}

@@ -229,7 +229,8 @@ async function apply(
   const { root, state, trees, patterns, unaffected } = selection
   using lease = deps.blobs.lease()
   const all = await pMap(trees, (one) => changeOf({ ...deps, lease }, one, options), { concurrency: 4 })
-  const force = !!options.force && affectedBy(selection).every((row) => mayForce(actor, workloadTarget(state, row)))
+  const force =
+    !!options.force && affectedBy(selection).every((row) => mayForce(actor, workloadTarget(state, row)))
   const paths = patterns.join(', ').replace(/(?<=^.{200}).+/su, '…')
   const entries: string[] = []
   for (let at = 0; at < all.length; at += treesPerCommand) {

@@ -31,7 +31,11 @@ export async function lineage(
     if (later.length > maxJobs) break
     const live = workloadRefs.find(cluster.state().workloads, `resumes:${id}`)
     const archived = await cluster.archive().find('resume', id, maxJobs)
-    later.push(...[...archived.map(({ workload }) => workload), ...live].filter((one) => mayRead(cluster.state(), actor, one)))
+    later.push(
+      ...[...archived.map(({ workload }) => workload), ...live].filter((one) =>
+        mayRead(cluster.state(), actor, one),
+      ),
+    )
   }
   const isFull = earlier.length === maxJobs || later.length > maxJobs
   return {

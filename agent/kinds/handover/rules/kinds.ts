@@ -34,9 +34,12 @@ export const kindHandovers: Readonly<Record<KindName, KindHandover>> = {
   dataset: {},
   // The former owner's later jobs of that name belong to another project.
   project: {
-    moved: (_, next, { owner }) => (next.owner === owner ? next : withoutJobShares(next as ProjectRow, owner)),
+    moved: (_, next, { owner }) =>
+      next.owner === owner ? next : withoutJobShares(next as ProjectRow, owner),
     notes(row, move, state) {
-      const ending = jobSharesOf(state, row as ProjectRow).filter(({ owner }) => owner === row.owner && owner !== move.owner)
+      const ending = jobSharesOf(state, row as ProjectRow).filter(
+        ({ owner }) => owner === row.owner && owner !== move.owner,
+      )
       const names = ending.map((share) => share.with).filter((subject) => subject !== `user:${move.owner}`)
       return names.length ? [message('handover.job_shares', { names })] : []
     },
