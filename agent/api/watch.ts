@@ -72,7 +72,7 @@ export class Watch {
   #ring: HistoryEntry[] = []
   /** Changes in the ring. */
   #count = 0
-  /** For each user, the version at which their permissions last changed. */
+  /** For each user and `jobsKey`, the version at which their permissions last changed. */
   readonly #movedAt = new Map<string, number>()
   #usageAt = 0
   #usageTimer: NodeJS.Timeout | undefined
@@ -90,7 +90,7 @@ export class Watch {
         if (applied.restored) this.#startOver(applied.index)
         else {
           this.#keep({ applied, before: this.#before, after, count: countOf(applied, this.#before) })
-          this.#moved(moved(this.#before, after), applied.index)
+          this.#moved([...moved(this.#before, after), ...withOtherJobs(this.#before, after).map(jobsKey)], applied.index)
         }
         this.#before = after
       }),
@@ -113,8 +113,9 @@ export class Watch {
     const after = query.after ?? now
     if (after < this.#from)
       throw new ProblemError('watch_expired', `This agent retains changes only since version ${this.#from}.`)
-    const name = actor.kind === 'user' ? actor.name : undefined
-    if (after < (this.#movedAt.get(name ?? '') ?? 0))
+    const user = actor.kind === 'user' ? [actor.name] : []
+    const keys = wanted.has('experiment') ? [...user, ...user.map(jobsKey)] : user
+    if (keys.some((key) => after < (this.#movedAt.get(key) ?? 0)))
       throw new ProblemError('watch_expired', 'Your permissions have changed since that version.')
     const sees = (change: Change) =>
       change.index > after && wanted.has(change.kind) ? seenBy(actor, change) : undefined
@@ -128,7 +129,7 @@ export class Watch {
       usage,
       most: this.#limits.waiting,
       after,
-      name,
+      keys,
       actor,
     })
     subscription.catchUp(missed)
@@ -191,7 +192,7 @@ export class Watch {
     for (const name of names) this.#movedAt.set(name, index)
     if (names.length > 0)
       for (const each of this.#subscriptions)
-        if (each.name !== undefined && names.includes(each.name)) each.end()
+        if (each.keys.some((key) => names.includes(key))) each.end()
   }
 
   #usageSoon(): void {
@@ -225,15 +226,15 @@ interface Watcher {
   readonly usage: boolean
   readonly most: number
   readonly after: number
-  readonly name: string | undefined
+  readonly keys: readonly string[]
   readonly actor: Actor
 }
 
 /** One reader's bounded queue. Newer changes of an object replace older ones, and an overflow ends the stream. */
 class Subscription {
   readonly #deps: WatchDeps
-  /** The watching user, or undefined for other actors. */
-  readonly name: string | undefined
+  /** The keys of `Watch.#movedAt` that end this watch. */
+  readonly keys: readonly string[]
   readonly #sees: Watcher['sees']
   readonly #actor: Actor
   readonly #wantsUsage: boolean
@@ -248,14 +249,14 @@ class Subscription {
   #ended = false
   #wake = () => {}
 
-  constructor(deps: WatchDeps, { sees, usage, most, after, name, actor }: Watcher) {
+  constructor(deps: WatchDeps, { sees, usage, most, after, keys, actor }: Watcher) {
     this.#actor = actor
     this.#deps = deps
     this.#sees = sees
     this.#wantsUsage = usage
     this.#most = most
     this.#reached = after
-    this.name = name
+    this.keys = keys
   }
 
   /** The version of the oldest queued change. */
@@ -374,18 +375,26 @@ function visibleChange<C extends Change & { row: object; was?: C['row'] }>(
   return saw ? { ...change, type: 'DELETED', row: was } : undefined
 }
 
-/** Returns the users whose role, team memberships or access to the jobs of a project changed. */
+/** Returns the users whose role or team memberships changed. */
 function moved(before: State, after: State): string[] {
-  const hasSameUsers = before.teams === after.teams && before.users === after.users
-  if (hasSameUsers && isDeepStrictEqual(jobSharesByLabel(before), jobSharesByLabel(after))) return []
-  function standing(state: State, name: string): string {
-    const teams = teamsOf(state, name)
-    const subjects = [`user:${name}`, ...Object.keys(teams ?? {}).map((team) => `team:${team}`)]
-    const jobs = jobLabelsFor(state, subjects).map((label) => [label, jobSharesByLabel(state).get(label)])
-    return JSON.stringify([state.users.get(name)?.role, teams, jobs])
-  }
+  if (before.teams === after.teams && before.users === after.users) return []
+  const standing = (state: State, name: string) =>
+    JSON.stringify([state.users.get(name)?.role, teamsOf(state, name)])
   return [...after.users.keys()].filter((name) => standing(before, name) !== standing(after, name))
 }
+
+/** Returns the users who gained or lost jobs through a project. No row of a job changes with that. */
+function withOtherJobs(before: State, after: State): string[] {
+  if (isDeepStrictEqual(jobSharesByLabel(before), jobSharesByLabel(after))) return []
+  function jobsOf(state: State, name: string) {
+    const subjects = [`user:${name}`, ...Object.keys(teamsOf(state, name) ?? {}).map((team) => `team:${team}`)]
+    return jobLabelsFor(state, subjects).map((label) => [label, jobSharesByLabel(state).get(label)])
+  }
+  return [...after.users.keys()].filter((name) => !isDeepStrictEqual(jobsOf(before, name), jobsOf(after, name)))
+}
+
+/** Names the watches of experiments of a user. */
+const jobsKey = (name: string) => `${name}/experiment`
 
 function eventOf({ cluster, features }: WatchDeps, actor: Actor, change: Change): WatchEvent {
   if (change.kind === 'event')

@@ -320,6 +320,10 @@ describe('API routes', () => {
       })
       return
     }
+    if (id === 'projects.accept_offer') {
+      expect((await problemOf(response)).message).toContain('not offered to you')
+      return
+    }
     if (id === 'sessions.restore') {
       expect((await problemOf(response)).message).toContain('no conflict copy')
       return

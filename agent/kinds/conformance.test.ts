@@ -358,7 +358,8 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
 
     test('restores the same content, versions and shares', async () => {
       await put('x', second)
-      const { resource_version: _, ...before } = (
+      // A restored project shares no jobs.
+      const { resource_version: _, job_shares: _shares, own_jobs: _jobs, ...before } = (
         await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'))
       ).body
       const { past, sealed } = rows().first() ?? {}

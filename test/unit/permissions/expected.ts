@@ -352,7 +352,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'projects.share': '401 401 404 404 404 +   404 +   403 403',
   'projects.offer': '401 401 403 404 404 +   404 403 403 403',
   'projects.cancel_offer': '401 401 403 404 404 +   404 +   403 403',
-  'projects.accept_offer': '401 401 403 404 404 409 404 409 403 403',
+  'projects.accept_offer': '401 401 403 404 404 +   404 +   403 403',
   'projects.keys': '401 401 404 404 404 +   404 +   403 +',
   'runs.counts': '401 401 +   +   +   +   +   +   403 +',
   'runs.csv': '401 401 +   +   +   +   +   +   403 +',
