@@ -90,7 +90,10 @@ export class Watch {
         if (applied.restored) this.#startOver(applied.index)
         else {
           this.#keep({ applied, before: this.#before, after, count: countOf(applied, this.#before) })
-          this.#moved([...moved(this.#before, after), ...withOtherJobs(this.#before, after).map(jobsKey)], applied.index)
+          this.#moved(
+            [...moved(this.#before, after), ...withOtherJobs(this.#before, after).map(jobsKey)],
+            applied.index,
+          )
         }
         this.#before = after
       }),
@@ -191,8 +194,7 @@ export class Watch {
   #moved(names: readonly string[], index: number): void {
     for (const name of names) this.#movedAt.set(name, index)
     if (names.length > 0)
-      for (const each of this.#subscriptions)
-        if (each.keys.some((key) => names.includes(key))) each.end()
+      for (const each of this.#subscriptions) if (each.keys.some((key) => names.includes(key))) each.end()
   }
 
   #usageSoon(): void {
@@ -387,10 +389,15 @@ function moved(before: State, after: State): string[] {
 function withOtherJobs(before: State, after: State): string[] {
   if (isDeepStrictEqual(jobSharesByLabel(before), jobSharesByLabel(after))) return []
   function jobsOf(state: State, name: string) {
-    const subjects = [`user:${name}`, ...Object.keys(teamsOf(state, name) ?? {}).map((team) => `team:${team}`)]
+    const subjects = [
+      `user:${name}`,
+      ...Object.keys(teamsOf(state, name) ?? {}).map((team) => `team:${team}`),
+    ]
     return jobLabelsFor(state, subjects).map((label) => [label, jobSharesByLabel(state).get(label)])
   }
-  return [...after.users.keys()].filter((name) => !isDeepStrictEqual(jobsOf(before, name), jobsOf(after, name)))
+  return [...after.users.keys()].filter(
+    (name) => !isDeepStrictEqual(jobsOf(before, name), jobsOf(after, name)),
+  )
 }
 
 /** Names the watches of experiments of a user. */

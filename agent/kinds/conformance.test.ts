@@ -31,6 +31,7 @@ import type { Ref } from '../state/state.ts'
 import { imageLines, isHistory, readImage, Tables } from '../store/metadata/snapshot.ts'
 import { tableOf } from './index.ts'
 import { workOf } from '../state/resources/rules.ts'
+import type { Project } from '../../contract/kinds/project.ts'
 
 type User = 'ana' | 'ben'
 let served: Served
@@ -359,7 +360,12 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     test('restores the same content, versions and shares', async () => {
       await put('x', second)
       // A restored project shares no jobs.
-      const { resource_version: _, job_shares: _shares, own_jobs: _jobs, ...before } = (
+      const {
+        resource_version: _,
+        job_shares: _shares,
+        own_jobs: _jobs,
+        ...before
+      }: Reply & Partial<Pick<Project, 'job_shares' | 'own_jobs'>> = (
         await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'))
       ).body
       const { past, sealed } = rows().first() ?? {}

@@ -223,7 +223,7 @@ describe('sharing a project', () => {
     for (const { name } of steps) {
       const spec = {
         name,
-        type: 'script',
+        type: 'script' as const,
         tags: [],
         roles: {},
         ...(name === 'private' && { project: 'other' }),

@@ -98,9 +98,7 @@ export class SessionService {
       saved: tree !== null,
     }))
     // The warnings name files, which only those who can enter the session may see.
-    const warnings = mayOpen(state, actor, row)
-      ? warningsOf(row.name, row.session.notes ?? [])
-      : []
+    const warnings = mayOpen(state, actor, row) ? warningsOf(row.name, row.session.notes ?? []) : []
     warnings.push(...(row.warnings ?? []).map(noteView))
     warnings.push(...(row.model_notes ?? []).filter(({ key }) => key !== 'hub.mounted').map(noteView))
     return {
