@@ -3,18 +3,12 @@ import { limits } from '../api/limits.ts'
 import { line } from '../grammar/text.ts'
 import { defineKind } from './define.ts'
 import { Sharing } from '../api/sharing.ts'
-
-/** The name of the project that gets a user's runs unless they choose another. It is created on first use. */
-export const defaultProject = 'default'
+import { jobScopes } from './project-jobs.ts'
 
 export const JobScope = z
-  .enum(['none', 'masked', 'all'])
+  .enum(jobScopes)
   .describe('`masked` leaves out the jobs from before version 0.6, whose logs may show secrets.')
 export type JobScope = z.infer<typeof JobScope>
-
-/** Whether a user's jobs land in a project without their choice, so that sharing them needs an explicit option. */
-export const isDefaultProject = ({ name, title }: { name: string; title?: string | undefined }): boolean =>
-  name === defaultProject || title === defaultProject
 
 export const ProjectSharing = Sharing.extend({
   jobs: z

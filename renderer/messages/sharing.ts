@@ -33,7 +33,7 @@ export const levels = texts({
   admin: ['Admin', '管理'],
 })
 
-export const jobScopes = texts({
+export const jobScopeTitles = texts({
   none: ['No jobs', '不含作业'],
   masked: ['With my jobs', '包含我的作业'],
   all: ['With my jobs, also from before 0.6', '包含我的作业（含 0.6 之前的）'],

@@ -27,7 +27,7 @@ import type { Manifests } from './manifests.ts'
 import type { RunLists } from './run-lists.ts'
 import { isOrWasUser } from '../../state/users/user-ids.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
-import { defaultProject } from '../../../contract/kinds/project.ts'
+import { defaultProject } from '../../../contract/kinds/project-jobs.ts'
 import { ownershipsOf } from '../../state/resources/ownership.ts'
 
 /** The services that wandb's requests are translated to. */

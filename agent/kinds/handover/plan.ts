@@ -1,7 +1,7 @@
 import type { HandoverObject, HandoverRequest } from '../../../contract/data/handover.ts'
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
-import { defaultProject } from '../../../contract/kinds/project.ts'
+import { defaultProject } from '../../../contract/kinds/project-jobs.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message, reasonView } from '../../../contract/messages/cluster.ts'
 import { listed } from '../../../contract/messages/format.ts'

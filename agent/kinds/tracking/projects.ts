@@ -1,7 +1,7 @@
 import { hash, randomInt } from 'node:crypto'
 import { failedWith, Name, ProblemError, permits } from '../../../contract/index.ts'
 import type { InputOf } from '../../../contract/kinds/index.ts'
-import { defaultProject } from '../../../contract/kinds/project.ts'
+import { defaultProject } from '../../../contract/kinds/project-jobs.ts'
 import {
   allProjects,
   projectByNumber,

@@ -1,7 +1,7 @@
 // Release 0.1 had no runs. Each task that logged metrics gets one, in its owner's default project.
 import { hash } from 'node:crypto'
 import { isFinal, isUse } from '../../../contract/index.ts'
-import { defaultProject } from '../../../contract/kinds/project.ts'
+import { defaultProject } from '../../../contract/kinds/project-jobs.ts'
 import { describeJob } from '../../../contract/tracking/job.ts'
 import type { State, TaskRow, TrackingWrite, WorkloadRow } from '../../state/state.ts'
 import { withProjects } from '../../state/tracking/rules.ts'

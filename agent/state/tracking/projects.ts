@@ -3,7 +3,8 @@ import { resourceOf, resourceRefs, trashRefs } from '../core/references.ts'
 import type { ResourceRow, State, TrashRow } from '../state.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
 import { isNamedBy, isReserved, resolveId } from '../resources/ownership.ts'
-import { isDefaultProject as isDefault, type JobScope } from '../../../contract/kinds/project.ts'
+import type { JobScope } from '../../../contract/kinds/project.ts'
+import { isDefaultProject as isDefault } from '../../../contract/kinds/project-jobs.ts'
 
 export type ProjectRow = ResourceRow<SpecOf<'project'>> & { readonly status: ProjectStatus }
 

@@ -1,7 +1,7 @@
 // Decides which project a job is in. See docs/design/credentials.md#jobs-in-shared-projects.
 import { permits } from '../../../contract/index.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
-import { defaultProject } from '../../../contract/kinds/project.ts'
+import { defaultProject } from '../../../contract/kinds/project-jobs.ts'
 import { resourceOf, resourceTarget } from '../core/references.ts'
 import type { Transaction } from '../core/transaction.ts'
 import { supportsLevel } from '../nodes/upgrade.ts'

@@ -1,5 +1,6 @@
 <script lang="ts">
-  import { defaultProject, type Project } from '../../../contract/kinds/project.ts'
+  import type { Project } from '../../../contract/kinds/project.ts'
+  import { defaultProject } from '../../../contract/kinds/project-jobs.ts'
   import { getConsole } from '../../app/context.ts'
   import { projectHref } from '../../app/routes.ts'
   import { t } from '../../messages/projects.ts'

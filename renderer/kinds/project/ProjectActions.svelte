@@ -1,5 +1,6 @@
 <script lang="ts">
-  import { isDefaultProject, type Project } from '../../../contract/kinds/project.ts'
+  import type { Project } from '../../../contract/kinds/project.ts'
+  import { isDefaultProject } from '../../../contract/kinds/project-jobs.ts'
   import { getConsole } from '../../app/context.ts'
   import { t as offers } from '../../messages/handover.ts'
   import { t } from '../../messages/projects.ts'

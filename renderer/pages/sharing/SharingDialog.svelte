@@ -2,7 +2,7 @@
   import { untrack } from 'svelte'
   import type { Sharing } from '../../../contract/api/sharing.ts'
   import { type Level, visibilities, type Visibility } from '../../../contract/api/permission.ts'
-  import { jobScopes, levels as levelWords, t, visibilities as seenBy } from '../../messages/sharing.ts'
+  import { jobScopeTitles, levels as levelWords, t, visibilities as seenBy } from '../../messages/sharing.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Field from '../../ui/Field.svelte'
@@ -10,7 +10,8 @@
   import { withoutShare, withShare } from './sharing.ts'
   import HandoverButton from '../users/HandoverButton.svelte'
   import type { HandoverRequest } from '../../../contract/data/handover.ts'
-  import { JobScope, type ProjectSharing } from '../../../contract/kinds/project.ts'
+  import type { JobScope, ProjectSharing } from '../../../contract/kinds/project.ts'
+  import { jobScopes } from '../../../contract/kinds/project-jobs.ts'
 
   interface Props {
     /** The shared object. */
@@ -93,7 +94,7 @@
             onchange={({ currentTarget }) =>
               (chosenJobs = { ...chosenJobs, [share.with]: currentTarget.value as JobScope })}
           >
-            {#each JobScope.options as one (one)}<option value={one}>{jobScopes[one]}</option>{/each}
+            {#each jobScopes as one (one)}<option value={one}>{jobScopeTitles[one]}</option>{/each}
           </select>
         {/if}
       </li>

@@ -1,5 +1,6 @@
 import type { Sharing } from '../../../contract/api/sharing.ts'
-import { isDefaultProject, type JobScope, type Project } from '../../../contract/kinds/project.ts'
+import type { JobScope, Project } from '../../../contract/kinds/project.ts'
+import { isDefaultProject } from '../../../contract/kinds/project-jobs.ts'
 import { t } from '../../messages/sharing.ts'
 
 export type Share = Sharing['shares'][number]

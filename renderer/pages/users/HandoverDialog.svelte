@@ -7,8 +7,9 @@
   import { getConsole } from '../../app/context.ts'
   import { t as deletion, effects, kindLabels } from '../../messages/deletion.ts'
   import { t } from '../../messages/handover.ts'
-  import { JobScope } from '../../../contract/kinds/project.ts'
-  import { jobScopes, t as sharing } from '../../messages/sharing.ts'
+  import type { JobScope } from '../../../contract/kinds/project.ts'
+  import { jobScopes } from '../../../contract/kinds/project-jobs.ts'
+  import { jobScopeTitles, t as sharing } from '../../messages/sharing.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import CodeBlock from '../../ui/CodeBlock.svelte'
@@ -140,7 +141,7 @@
       {#if offer === 'make'}
         <Select
           label={sharing.yourJobs}
-          options={JobScope.options.map((one) => [one, jobScopes[one]] as const)}
+          options={jobScopes.map((one) => [one, jobScopeTitles[one]] as const)}
           current={jobs}
           select={(one) => (jobs = one as JobScope)}
           width="20rem"
