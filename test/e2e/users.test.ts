@@ -342,7 +342,12 @@ describe('users and their resources in the console', needs.chromium, () => {
     await admin.call('users.create', { body: { name: 'lea', password } })
     const { token } = await admin.call('login.create', { body: { user: 'lea', password } })
     await admin.call('projects.put', { params, body: {} })
-    const { id } = await lab.submit({ name: 'seed-1', project: 'paper', command: 'true', resources: 'cpu=0.1, memory=64Mi' })
+    const { id } = await lab.submit({
+      name: 'seed-1',
+      project: 'paper',
+      command: 'true',
+      resources: 'cpu=0.1, memory=64Mi',
+    })
     await lab.ended(id)
     const page = await at('/projects?project=admin/paper', lab.token, 'admin/paper')
     await press(page, 'Share admin/paper')

@@ -10,11 +10,7 @@ import {
 import { sameMessage } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Controller } from '../../controllers/controller.ts'
-import {
-  awaitedBy,
-  endStateOf,
-  firstActive,
-} from '../../state/workloads/awaited.ts'
+import { awaitedBy, endStateOf, firstActive } from '../../state/workloads/awaited.ts'
 import { type CommandOf, system } from '../../state/commands.ts'
 import { workloadRefs } from '../../state/core/references.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
