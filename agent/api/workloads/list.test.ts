@@ -208,7 +208,7 @@ test('finds the archived jobs of a project, and those that it shares, in the ind
   } as unknown as ProjectRow
   const records = [
     job(0, { owner: 'ana', project: 'ana/paper' }),
-    job(1, { owner: 'ana', project: undefined as never, spec: { ...spec, project: 'paper' } }),
+    job(1, { owner: 'ana', project: undefined, spec: { ...spec, project: 'paper' } }),
     job(2, { owner: 'cleo', project: 'ana/paper' }),
     job(3, { owner: 'ana', project: 'ana/other' }),
   ]

@@ -105,7 +105,7 @@ function projectFilter(state: State, actor: Actor, ref: string): { names: string
     return { names: namesOfProject(state, findResource(actor, state, 'project', ref) as ProjectRow) }
   } catch (error) {
     if (!failedWith(error, 'not_found')) throw error
-    return { names: [resourceId(userOf(actor), ref)], notFound: error as Error }
+    return { names: [resourceId(userOf(actor), ref)], notFound: error }
   }
 }
 
