@@ -247,6 +247,7 @@ describe('the Python SDK', needs.python, () => {
       pythonSource(`
       print("attempt", os.environ["SUBMARINE_ATTEMPT"])
       submarine.log_metric("loss", 0.5)
+      submarine.log_image("x", b"\\x89PNG\\r\\n\\x1a\\n")
       Path("out").mkdir(exist_ok=True)
       Path("out/a b.txt").write_text("done")
       submarine.create_experiment("inner", "true").run()`),
@@ -257,6 +258,8 @@ describe('the Python SDK', needs.python, () => {
       assert job.wait_for_finish(print_output=True) == "Failed"
       assert "attempt 2" in submarine.get_experiment(job.id).logs()
       assert job.runs()[0]["metrics"]["loss"]["last"] == 0.5
+      images = submarine.Client().runs.files(job.runs()[0]["id"], path="images/x")
+      assert [one["path"] for one in images] == ["images/x/0.png", "images/x/1.png"], images
       job.download_outputs("results")
       assert Path("results/out/a b.txt").read_text() == "done"`)
     expect(stdout.match(/^attempt .*/gm)).toEqual(['attempt 1', 'attempt 2'])

@@ -60,11 +60,28 @@ class Destination:
     def first_free_step(self, key: str) -> int:
         """Returns the step after those that the earlier attempts of this task have logged."""
         if self._stored_steps is None:
-            is_retry = self.transport.config.is_task and os.environ.get("SUBMARINE_ATTEMPT", "1") != "1"
-            metrics = self.send("GET", "")["metrics"] if is_retry else {}
+            metrics = self.send("GET", "")["metrics"] if self._is_retry() else {}
             self._stored_steps = {name: summary["step"] for name, summary in metrics.items()}
         # Another logger of the run may have the plain key.
         return self._stored_steps.get(f"sdk/{key}", self._stored_steps.get(key, -1)) + 1
+
+    def has_logged(self, key: str) -> bool:
+        return key in self._steps
+
+    def first_free_image(self, directory: str) -> int:
+        """Like `first_free_step`, for the images in a directory of the run."""
+        last, page = -1, {}
+        while self._is_retry():
+            reply = self.send("GET", "/files", path=directory.rstrip("/"), **page)
+            names = [Path(item["path"]).stem for item in reply["items"]]
+            last = max([last, *(int(name) for name in names if name.isdecimal())])
+            if not reply.get("next_page_token"):
+                break
+            page = {"page_token": reply["next_page_token"]}
+        return last + 1
+
+    def _is_retry(self) -> bool:
+        return self.transport.config.is_task and os.environ.get("SUBMARINE_ATTEMPT", "1") != "1"
 
     def id(self) -> str:
         if creation := self._creation:

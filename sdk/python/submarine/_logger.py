@@ -90,6 +90,8 @@ class RunLogger(ABC):
         with guarded(f"image {key!r}"):
             if run := self._destination():
                 directory = f"images/{_checked_key(key)}/"
+                if step is None and not run.has_logged(directory):
+                    step = run.first_free_image(directory)
                 path = f"{directory}{run.next_step(directory, step)}.png"
                 self._upload(path, lambda target: _formats.write_image(image, target))
 
