@@ -17,7 +17,7 @@ import type { CaRotation } from '../pki/ca-rotation.ts'
 import type { Cluster } from '../cluster-interface/cluster.ts'
 import type { AuditNote } from '../state/audit/commands.ts'
 import type { KindTable } from '../state/core/kind-table.ts'
-import type { NodeRow, TaskRow } from '../state/state.ts'
+import type { NodeRow, State, TaskRow, WorkloadRow } from '../state/state.ts'
 import type { Family } from '../monitoring/family.ts'
 import type { Blobs, Space, Streams } from '../store/store.ts'
 import type { Backups } from '../recovery/backups.ts'
@@ -60,6 +60,15 @@ export interface Features {
     input: unknown,
     options: { dryRun: boolean; idempotencyKey?: string | undefined },
   ) => Promise<Experiment>
+}
+
+/** A job that has started, and whose packages a submission gets. */
+export interface EarlierJob {
+  readonly row: WorkloadRow
+  /** Contains the job, even if it is archived. */
+  readonly state: State
+  /** Set for a rerun, which is refused if a version is gone. */
+  readonly isExact: boolean
 }
 
 /** The dependencies of the services. Tests pass doubles. */
@@ -135,6 +144,8 @@ export interface ServiceDeps {
   readonly digestNow?: DigestNow
   /** Adds a warning to the work that is being submitted. See `collectWarnings`. */
   readonly warn?: (warning: Message) => void
+  /** The job that the work that is being submitted repeats or continues. */
+  readonly earlier?: EarlierJob | undefined
   /** Writes to the configured registries. */
   readonly upstream?: Pick<Upstream, 'putBlob' | 'putManifest'>
   /** Builds an image from this host's own files, so that the demo needs no registry. */

@@ -103,6 +103,8 @@ export function coreHandlers(services: Services) {
     'experiments.stop': ({ actor, params, query }) => experiments.stop(actor, params.experiment, query),
     'experiments.continuation': ({ actor, params, body }) =>
       experiments.continuation(actor, params.experiment, body),
+    'experiments.rerun': ({ actor, params, body, idempotencyKey }) =>
+      experiments.rerun(actor, params.experiment, body, idempotencyKey),
     'experiments.lineage': ({ actor, params, query }) =>
       experiments.lineage(actor, params.experiment, query.consistency),
     'experiments.delete': ({ actor, params, request }) =>
@@ -149,6 +151,7 @@ export function coreHandlers(services: Services) {
       unsaved.delete(actor, params.experiment, { ...query, unsaved: query.attempt }),
     'experiments.code_diff': async ({ actor, params }) =>
       attachment(await artifacts.codeDiff(actor, params.experiment)),
+    'experiments.lock': ({ actor, params }) => artifacts.lock(actor, params.experiment),
     'blobs.create': ({ actor, query, request }) =>
       blobs.create(actor, request.raw, { ...query, bytes: Number(request.headers['content-length'] ?? 0) }),
     'blobs.missing': async ({ actor, body }) => ({ sha256s: await blobs.missing(actor, body.sha256s) }),

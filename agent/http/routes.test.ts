@@ -144,6 +144,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'experiments.retry': {},
   'sweeps.sample': {},
   'experiments.continuation': {},
+  'experiments.rerun': {},
   'templates.expand': {},
   'storages.login': { user: 'ana' },
   'outputStorage.set': { url: null },

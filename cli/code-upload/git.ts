@@ -9,6 +9,7 @@ const exec = promisify(execFile)
 const largestDiff = 1024 ** 2
 /** Windows limits a command line to 32,767 characters. */
 const mostPathCharacters = 24_000
+const maxHistoryNames = 5000
 const failedNote = '# The changes were not recorded: `git diff` failed, timed out or was too large.\n'
 /** The user's configuration must not run a diff program, expand submodules or change the format. */
 const plainDiff = [
@@ -17,7 +18,24 @@ const plainDiff = [
 ]
 /** Lists the last commits that changed Python code or its dependencies. A partial clone must not download trees for it. */
 const codeHistory = [
-  ...['-c', 'protocol.allow=never', '--no-literal-pathspecs', 'rev-list', '--timestamp', '--max-count=30'],
+  ...[
+    '-c',
+    'protocol.allow=never',
+    '--no-literal-pathspecs',
+    'log',
+    '--max-count=100',
+    '--no-show-signature',
+  ],
+  ...[
+    '--format=%x01%ct',
+    '-z',
+    '--name-only',
+    '--no-renames',
+    '--no-follow',
+    '--no-color',
+    '--relative',
+    '--root',
+  ],
   ...['--ignore-missing', 'HEAD', '^HEAD~300', '--', '*.py', '*requirements*', 'pyproject.toml', 'env*.y*ml'],
 ]
 
@@ -42,7 +60,9 @@ export const fieldsOf = (output: Buffer | undefined) => output?.toString().split
 
 /** Returns a directory's git commit, or undefined outside a repository, before the first commit, or without git. */
 export async function readGitState(directory: string): Promise<GitState | undefined> {
-  const lines = fieldsOf(await git(directory, 'status', '--porcelain=v2', '--branch', '-z', '--', '.'))
+  const lines = fieldsOf(
+    await git(directory, 'status', '--porcelain=v2', '--branch', '--untracked-files=normal', '-z', '--', '.'),
+  )
   const header = (name: string) => lines.find((line) => line.startsWith(`# branch.${name} `))?.split(' ')[2]
   const commit = header('oid')
   const branch = header('head')
@@ -64,7 +84,15 @@ export async function readGitRecord(
     dirty ? git(directory, 'ls-files', '-z', '--others', '--exclude-standard') : undefined,
     dirty ? text(...plainDiff, '--raw', '-z', '--no-abbrev', '--ignore-submodules', commit, '--') : undefined,
   ])
-  record.times = history.match(/^\d+/gm)?.map(Number) ?? []
+  const commits = history
+    .split('\x01')
+    .slice(1, 101)
+    .map((one) => one.split(/\0\n?/))
+  record.times = commits.map(([time]) => Number(time) || 0)
+  let namesLeft = maxHistoryNames
+  record.files = commits.map((fields) =>
+    fields.filter((path) => path.endsWith('.py') && namesLeft-- > 0 && mayShow(path)),
+  )
   record.untracked = fieldsOf(others).filter(mayShow).slice(0, gitRecordLimits.untracked).map(encodeName)
   let bytesLeft: number = gitRecordLimits.contentBytes
   for (const [, mode = '', id = '', path = ''] of raw.matchAll(/:(\d+) \d+ (\w+) [^\0]+\0([^\0]+)\0/g)) {

@@ -28,6 +28,7 @@ import { unsavedIn, unsavedSummary } from './unsaved.ts'
 import { message, render } from '../../contract/messages/cluster.ts'
 import { nodeState } from '../../contract/cluster/node-state.ts'
 import { riskTexts, summaryRows } from './cluster-summary.ts'
+import { commandText } from '../../contract/workload/command-text.ts'
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */
 function oomWarning({ tasks }: Experiment): string | undefined {
@@ -153,6 +154,8 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ['started', e.started_at ?? '-'],
     ['finished', e.finished_at ?? '-'],
     e.tasks.length ? ['image', imagesOf(e.spec)] : ['type', e.spec.type],
+    ...commandRows(e.spec),
+    ...(e.spec.rerun ? [['rerun of', e.spec.rerun] as [string, string]] : []),
     ...(e.parent ? [['parent', e.parent] as [string, string]] : []),
     ...Object.values(e.spec.roles).flatMap(({ kernels = [] }) =>
       kernels.map(({ name, build, inactive, files, notes = [] }): [string, string] => [
@@ -400,6 +403,17 @@ export function eventLine(e: Event): string {
   return `${e.at}  ${e.code.padEnd(25)}  ${plain(text)}\n`
 }
 
+function commandRows({ roles }: Experiment['spec']): [string, string][] {
+  const texts = Object.entries(roles)
+    .filter(([, { command }]) => command.length)
+    .map(([role, { command }]) => ({ role, text: commandText(command).replaceAll('\n', ' ↵ ') }))
+  const isCommon = texts.every(({ text }) => text === texts[0]?.text)
+  return (isCommon ? texts.slice(0, 1) : texts).map(({ role, text }) => [
+    'command',
+    plain((isCommon ? '' : `${role}: `) + (text.length > 1000 ? `${text.slice(0, 1000)}…` : text)),
+  ])
+}
+
 function dataRows({
   code,
   datasets = [],
@@ -410,6 +424,9 @@ function dataRows({
   const rows = [
     ...(code?.url
       ? [['code', `${code.url} (${code.git ? `commit ${code.git.commit}` : `SHA-256 ${code.sha256}`})`]]
+      : []),
+    ...(code?.git && !code.url
+      ? [['commit', code.git.commit + (code.git.dirty ? ' (with uncommitted changes)' : '')]]
       : []),
     ...(query ? [['query', query.slice(0, 500).replace(/\s+/g, ' ')]] : []),
     ...datasets.map((mount) => ['dataset', formatDatasetMount(mount)]),

@@ -10,6 +10,7 @@ import { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
 import { type RouteId, routes } from '../../contract/api/routes.ts'
 import { isFinal } from '../../contract/workload/states.ts'
 import { DoubleState } from './double-state.ts'
+import { specToInput } from '../../contract/workload/spec-to-input.ts'
 
 export interface Asked {
   id: RouteId
@@ -238,6 +239,8 @@ export class DoubleAgent {
         c.byKey.set(key, created)
         return [201, created]
       }
+      case 'experiments.rerun':
+        return [201, c.add(specToInput(c.find(params.experiment).spec), 'Running')]
       case 'experiments.list':
         return page([...c.experiments.values()].filter((e) => (query.get('name') ?? e.name) === e.name))
       case 'experiments.get':

@@ -36,7 +36,7 @@ subject=${KERNEL_FILE:+$KERNEL_FILE: }
 
 # kernel_build/python_choice.py writes this file. The choice of an earlier build holds only for the same request.
 choice=$work/python-choice
-KERNEL_REQUEST=$(printf '%s\n' "$KERNEL_PYTHON,$KERNEL_AS_OF,$KERNEL_CONDA" | while read -r line; do printf '%s,' "$line"; done)
+KERNEL_REQUEST=$(printf '%s\n' "$KERNEL_PYTHON,$KERNEL_AS_OF,$KERNEL_CONDA${KERNEL_LOCK:+,lock}" | while read -r line; do printf '%s,' "$line"; done)
 KERNEL_IMAGE_PYTHON=$(command -v python3 || true)
 export KERNEL_REQUEST KERNEL_IMAGE_PYTHON
 

@@ -1,5 +1,6 @@
 import type { Experiment } from '../api/objects.ts'
 import { specToInput } from '../workload/spec-to-input.ts'
+import { commitText } from '../workload/git-record.ts'
 
 /** An experiment's settings by name, as the user wrote them. */
 export interface Settings {
@@ -36,6 +37,8 @@ export function settingsOf({ spec, tags }: Experiment): Settings {
     else for (const [key, inner] of Object.entries(value)) collect(inner, [...path, key])
   }
   collect(written, [])
+  if (spec.code?.git) rest.set('code.git.commit', commitText(spec.code.git))
+  rest.delete('code.git.dirty')
   for (const [key, value] of Object.entries(tags)) parameters.set(`#${key}`, value)
   return { parameters, rest }
 }

@@ -19,6 +19,7 @@ import { network } from './network.ts'
 import { nodeHealth } from './node-health.ts'
 import { reasons } from './reasons.ts'
 import { remote } from './remote.ts'
+import { rerun } from './rerun.ts'
 import { resume } from './resume.ts'
 import { servers } from './servers.ts'
 import { scheduler } from './scheduler.ts'
@@ -62,6 +63,7 @@ export const { message, render } = catalog({
   ...flows,
   ...remote,
   ...resume,
+  ...rerun,
   ...servers,
   ...sizing,
   ...supervision,

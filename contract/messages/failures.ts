@@ -113,6 +113,12 @@ export const failures = templates({
     ({ path }) =>
       `${path} 存放的是你电脑上的软件包，因此不会上传。请在集群上安装软件包，并将自己的文件移出该目录。`,
   ],
+  'hint.outside_upload': [
+    ({ path }: Args<'path'>) =>
+      `${path} is outside the uploaded directory. If it is a part of your project, submit the project's top directory, and name the directory of the command with \`--workdir\`.`,
+    ({ path }) =>
+      `${path} 位于上传的目录之外。如果它属于你的项目，请提交项目的顶层目录，并用 \`--workdir\` 指定命令所在的目录。`,
+  ],
   'hint.drive_letter': [
     'The path has a Windows drive letter, but the task runs on Linux. Put the file in the uploaded directory and use a relative path with `/`, or use `--dataset`.',
     '该路径包含 Windows 盘符，但任务在 Linux 上运行。请将文件放入上传的目录并使用以 `/` 分隔的相对路径，或使用 `--dataset`。',

@@ -30,8 +30,14 @@ export const GitRecord = z.object({
     .default([]),
   /** The times of the last commits that changed Python code or its dependencies, in seconds since 1970. */
   times: z.array(z.number()).max(100).optional(),
+  /** For each of `times`, the Python files that the commit changed. Those of the oldest commits may be missing. */
+  files: z.array(z.array(Path)).max(100).optional(),
 })
 export type GitRecord = z.output<typeof GitRecord>
+
+/** Marks changed code as `git describe --dirty` does, where a sentence does not fit. */
+export const commitText = ({ commit, dirty }: { commit: string; dirty: boolean }): string =>
+  commit.slice(0, 12) + (dirty ? '-dirty' : '')
 
 const anyTag = ['--tags']
 /** setuptools_scm, hatch-vcs and versioneer skip tags that do not look like versions. */

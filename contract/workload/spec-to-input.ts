@@ -17,6 +17,7 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
     name,
     type,
     notebook_content: _,
+    rerun: __,
     tags,
     timeout_seconds,
     grace_seconds,
@@ -61,9 +62,13 @@ export function specToInput(spec: ExperimentSpec): ExperimentInput {
 }
 
 /** Like `specToInput`, for a rerun. Once a job has been placed, its dependencies have succeeded, and may be deleted. */
-export function rerunInput(spec: ExperimentSpec, tasks: readonly { attempt: number }[]): ExperimentInput {
-  const { after: _, ...rest } = spec
-  return specToInput(tasks.some(({ attempt }) => attempt > 0) ? rest : spec)
+export function rerunInput(job: {
+  id: string
+  spec: ExperimentSpec
+  tasks: readonly { attempt: number }[]
+}): ExperimentInput {
+  const { after: _, ...rest } = job.spec
+  return { ...specToInput(job.tasks.some(({ attempt }) => attempt > 0) ? rest : job.spec), rerun: job.id }
 }
 
 const countOf = ({ replicas }: RoleSpec) => (replicas === 1 ? {} : { replicas })

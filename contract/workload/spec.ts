@@ -204,6 +204,9 @@ const SpecInput = z.strictObject({
     .optional()
     .describe('Start TensorBoard when the experiment starts to run.'),
   after: After,
+  rerun: Name.optional().describe(
+    'An experiment whose image, package versions and data versions the tasks get. If one is gone, the submission is refused.',
+  ),
   job_script: z
     .boolean()
     .optional()
@@ -311,6 +314,7 @@ export const ExperimentSpec = z
     interactive: z.literal(true).optional(),
     tensorboard: z.literal('enabled').optional(),
     after: z.array(Name).optional().describe('Names are replaced by IDs at submission.'),
+    rerun: Name.optional().describe('ID of the job whose image, packages and data it got.'),
     call_endpoints: z.literal(true).optional(),
     ...notebookInput,
     notebook_content: Sha256.optional().describe('The content of a stored notebook at submission.'),
@@ -449,6 +453,7 @@ function canonical(input: z.output<typeof SpecInput>, moved: ReadonlyMap<string,
       ...(input.interactive ? { interactive: true } : {}),
       ...(input.tensorboard && input.tensorboard !== 'disabled' ? { tensorboard: 'enabled' } : {}),
       ...(input.after?.length ? { after: input.after } : {}),
+      ...(input.rerun ? { rerun: input.rerun } : {}),
       ...(input.call_endpoints ? { call_endpoints: true } : {}),
       ...scheduling(input),
       ...containerAsks(hasPeers({ type, roles }) ? { ...input, network: 'host' } : input),

@@ -187,6 +187,7 @@ export const t = texts({
   packagesOfCode: ['Those that the code lists', '代码中列出的软件包'],
   noPackages: ['Only those of the image', '仅镜像自带的软件包'],
   imageOfNode: ['The default of the node', '节点的默认镜像'],
+  sameVersions: ['Use the same image and package versions', '使用相同的镜像和软件包版本'],
   continueFrom: [(name: string) => `Continue from the files of ${name}`, (name) => `从 ${name} 的文件继续`],
   otherAuthor: [
     (name: string) =>

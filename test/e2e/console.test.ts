@@ -240,6 +240,11 @@ describe('the console', needs.chromium, () => {
     const { page } = await at(`/experiments/${id}?tab=spec`)
     await page.getByText('Git commit c0ffee').waitFor()
     await page.getByText('+lr = 2').waitFor()
+    await page.getByRole('link', { name: '.submarine' }).click()
+    await page.getByRole('link', { name: 'git.diff', exact: true }).click()
+    await expect.poll(() => page.getByText('+lr = 2').count(), soon).toBe(2)
+    await new ExperimentPage(page).editAndRunAgain()
+    await expect.poll(() => page.getByLabel('Use the same image').isChecked(), soon).toBe(true)
   })
 
   it('the web console submits the demo experiment and shows its log, charts, files and events', async () => {

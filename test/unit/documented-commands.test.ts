@@ -14,7 +14,9 @@ const read = (file: string) => readFileSync(path.join(root, file), 'utf8')
 function wordsOf(line: string): string[] {
   const words = [...(line.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? []), '#']
   const end = words.findIndex((word) => /^[#|<>&;]/.test(word))
-  return words.slice(0, end).map((word) => word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'))
+  return words
+    .slice(0, end)
+    .map((word) => word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2').replace('$id', 'id'))
 }
 
 /** Returns the errors of the lines that the CLI refuses. The lines lack the leading `submarine`. */

@@ -67,6 +67,13 @@ describe('hints for missing files', commands('git', 'python3'), () => {
   })
   afterAll(() => fs.rmSync(home, { recursive: true }))
 
+  it('explains a relative path that leaves the uploaded directory', async () => {
+    for (const file of ['../config/a.yaml', '/code/../config/a.yaml'])
+      expect(await hint(noFile(file))).toContain(`${file} is outside the uploaded directory`)
+    expect(await hint(noFile('../config/a.yaml'), { roles: { worker: { workdir: 'src' } } })).toBe('')
+    expect(await hint(noFile('../config/a.yaml'), { mounts: [{ target: '/config' }] })).toBe('')
+  })
+
   it.each(cases)('names the same rule as git, and a line that uploads %s: %s', async (file, error) => {
     onTestFinished(() => write('.submarineignore', own))
     const [rule = ''] = run('git', 'check-ignore', '-v', file).split('\t')

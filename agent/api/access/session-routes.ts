@@ -17,6 +17,7 @@ const allowedChanges: ReadonlySet<string> = new Set([
       'experiments.create',
       'experiments.continuation',
       'experiments.retry',
+      'experiments.rerun',
       'experiments.stop',
       'endpoints.invoke',
       'endpoints.upload',

@@ -84,7 +84,10 @@ export async function withDownloads(
   const localized = []
   for (const [at, { upload, ...artifact }] of (spec.localize_artifacts ?? []).entries()) {
     if (upload && !(await isOwnTree(deps, actor, upload)))
-      throw invalidSpecField(`/localize_artifacts/${at}/upload`, 'not found among your uploads')
+      throw invalidSpecField(
+        `/localize_artifacts/${at}/upload`,
+        `the download of ${artifact.url} was not found among your uploads`,
+      )
     localized.push({ ...artifact, upload: upload ?? (await localize(download, artifact.url)) })
   }
   return { ...spec, ...(code && { code }), ...(localized.length && { localize_artifacts: localized }) }

@@ -4,7 +4,6 @@ import {
   type Actor,
   type Artifact,
   ArtifactPath,
-  gitDiffPath,
   ProblemError,
   Sha256,
   type TreeEntry,
@@ -14,7 +13,7 @@ import { withFiles } from '../../state/tasks/attempts.ts'
 import { checkNotExpired } from '../../state/deletion/retention.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { TreeView } from '../../store/trees/view.ts'
-import { experimentToRead, mayRunCodeOf, taskOf, tasksOf } from '../access/authorize.ts'
+import { experimentToRead, taskOf, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from '../paging.ts'
 import { checkPathParameter } from '../path-parameter.ts'
@@ -22,11 +21,15 @@ import {
   archiveDownload,
   type Download,
   fileDownload,
+  listTree,
   pageOfTree,
   started,
   type TreeQuery,
 } from '../tree-files.ts'
 import { replicaCount } from '../../state/storage/replication.ts'
+import { codeTask } from '../../../contract/api/routes/files.ts'
+import { codeDiff, jobWithCode, openJobCode, uploadedTar } from './code.ts'
+import { joinLocks, locksOf } from './locks.ts'
 
 interface Selection extends TreeQuery {
   readonly task?: string | undefined
@@ -59,45 +62,58 @@ export function createArtifacts(deps: ServiceDeps) {
     if (running.length <= mostSynced) await Promise.all(running.map(async (one) => deps.syncNow?.(one)))
     return { row, tasks: tasks() }
   }
+  const codeOf = async (actor: Actor, ref: string) =>
+    openJobCode(deps, await jobWithCode(deps, actor, ref, 'artifact:read'))
+  const finder = async (actor: Actor, ref: string, task: string) =>
+    task === codeTask
+      ? codeFinder(await codeOf(actor, ref))
+      : finderOf(deps, (await select(actor, ref, task)).tasks[0])
   return {
     /** Lists outputs. The first page of a running task is preceded by a sync, if that is quick. */
     async list(actor: Actor, ref: string, query: PageQuery & Selection): Promise<Page<Artifact>> {
+      if (query.task === codeTask) {
+        const view = await codeOf(actor, ref)
+        const { items, next_page_token } = await listTree(view, query)
+        const common = { task: codeTask, attempt: 0, copies: view.tree.holders.length }
+        const resource_version = cluster.status().applied
+        return { items: items.map((entry) => ({ ...common, ...entry })), next_page_token, resource_version }
+      }
       return page(deps, (await select(actor, ref, query.task, query.page_token === undefined)).tasks, query)
     },
     async file(actor: Actor, ref: string, task: string, path: string, sha256?: string): Promise<Download> {
       checkPathParameter(ArtifactPath, path, 'path')
-      const { tasks } = await select(actor, ref, task)
-      const { view, entry } = await finderOf(deps, tasks[0])({ path, sha256 })
+      const find = await finder(actor, ref, task)
+      const { view, entry } = await find({ path, sha256 })
       return fileDownload(view, entry)
     },
     /** Returns the contents of several files, concatenated. */
     async batch(actor: Actor, ref: string, task: string, files: readonly Version[]): Promise<Readable> {
-      const find = finderOf(deps, (await select(actor, ref, task)).tasks[0])
+      const find = await finder(actor, ref, task)
       const found: Awaited<ReturnType<typeof find>>[] = []
       for (const file of files) found.push(await find(file))
       return started(concatenated(found))
     },
     async archive(actor: Actor, ref: string, { task, path = '' }: Selection): Promise<Download> {
+      if (task === codeTask) {
+        const job = await jobWithCode(deps, actor, ref, 'artifact:read')
+        const tar = path ? undefined : uploadedTar(deps, job)
+        if (tar) return tar
+        const code = await openJobCode(deps, job)
+        if (path && !(await code.find(path))) throw notInCode(path)
+        return archiveDownload(code, path, nameOf(path) || job.name)
+      }
       const { row, tasks } = await select(actor, ref, task)
       const tree = tasks[0] && withFiles(tasks[0]).artifacts
       const view = tree && (await TreeView.ofOutputs(blobs, tree))
       if (!view || (path && !(await view.find(path)))) throw notFound(path || 'Outputs', tasks[0])
       return archiveDownload(view, path, nameOf(path) || row.name)
     },
-    async codeDiff(actor: Actor, ref: string): Promise<Download> {
-      const { row } = await experimentToRead(cluster, actor, 'experiment:read', ref)
-      if (!mayRunCodeOf(cluster.state(), actor, row))
-        throw new ProblemError('forbidden', `Permission denied: you may not read the code of ${row.name}.`, {
-          hint: 'Ask its owner to share the experiment with the level "run".',
-        })
-      const sha256 = row.spec.code?.upload ?? ''
-      const { tree, holders = [] } = cluster.state().blobs.get(sha256) ?? {}
-      const view = tree && (await TreeView.open(blobs, { sha256, holders }))
-      const entry = await view?.find(gitDiffPath)
-      if (view && entry?.type === 'file') return fileDownload(view, entry)
-      throw new ProblemError('not_found', `No uncommitted changes were recorded for ${row.name}.`, {
-        hint: 'A diff is recorded when the uploaded directory is in a git repository and differs from its last commit.',
-      })
+    codeDiff: codeDiff.bind(null, deps),
+    /** Returns the lock of the first role that has packages. */
+    async lock(actor: Actor, ref: string): Promise<{ lock: string | null }> {
+      const { row, state } = await experimentToRead(cluster, actor, 'artifact:read', ref)
+      const [role = ''] = Object.entries(row.spec.roles).find(([, { kernels }]) => kernels?.length) ?? []
+      return { lock: joinLocks(await locksOf(deps, { row, state: state() }, role)) }
     },
   }
 }
@@ -110,6 +126,17 @@ const notFound = (path: string, task: TaskRow | undefined) =>
   new ProblemError('not_found', `${path.slice(0, 200)} not found in the artifacts of ${task?.id}.`, {
     hint: 'Run `submarine experiment files ID` to list the saved files.',
   })
+
+const notInCode = (path: string) =>
+  new ProblemError('not_found', `${path.slice(0, 200)} not found in the code.`)
+
+const codeFinder =
+  (view: TreeView) =>
+  async ({ path }: Version) => {
+    const entry = await view.find(path)
+    if (entry?.type !== 'file') throw notInCode(path)
+    return { view, entry }
+  }
 
 const replaced = () =>
   new ProblemError('conflict', 'A newer sync or attempt has replaced these files.', {

@@ -11,7 +11,6 @@ import {
 } from '../../../contract/index.ts'
 import { type JobChanges, withChanges } from '../../../contract/workload/changes.ts'
 import { isLocal } from '../../state/scheduling/computes.ts'
-import { hasImage, imageFor, isImageMissing } from '../../state/images/queries.ts'
 import { isBuilt } from '../../state/images/kernels.ts'
 import { buildsOf } from '../../state/core/references.ts'
 import { checkQueue } from '../../state/scheduling/admission.ts'
@@ -23,12 +22,14 @@ import type { ServiceDeps } from '../context.ts'
 import { checkRunnable } from './compute.ts'
 import { withDefaultResources } from './default-resources.ts'
 import { provisionSpec, resolveSpec } from './submit.ts'
+import { continuedJob, repeatedJob } from './rerun/earlier-job.ts'
+import { imageExists } from './rerun/pins.ts'
 
 type Job = Pick<WorkloadRow, 'name' | 'owner' | 'spec' | 'awaits_jobs'>
 
 /**
  * Returns a job's spec with the changes, for a command whose rule calls `changeSpec`. The job keeps the versions that it
- * has pinned, and packages that no longer exist are built again. Call it after a barrier.
+ * has pinned, and packages that no longer exist are built again from its lock. Call it after a barrier.
  *
  * Throws ProblemError `forbidden` unless the actor is the owner or an admin, `conflict` for a remote job, and
  * what a submission by the owner with the actor's token would throw.
@@ -36,7 +37,7 @@ type Job = Pick<WorkloadRow, 'name' | 'owner' | 'spec' | 'awaits_jobs'>
 export async function changedSpec(
   deps: ServiceDeps,
   actor: Actor,
-  job: Job,
+  job: Job & Pick<WorkloadRow, 'id'>,
   changes: JobChanges,
 ): Promise<WorkloadSpec> {
   const { cluster } = deps
@@ -48,7 +49,9 @@ export async function changedSpec(
   const spec = await resized(deps, owner, await authorized(deps, owner, requested, job), job.spec)
   checkRunnable(cluster.state(), withoutBuilds(spec), job.owner)
   const hasBuilds = buildsOf(spec).every((id) => isUsable(cluster.state(), id))
-  return hasBuilds ? spec : provisionSpec(deps, owner, withoutBuilds(spec))
+  if (hasBuilds) return spec
+  const earlier = (await continuedJob(deps, job.owner, job.id)) ?? (await repeatedJob(deps, owner, spec))
+  return provisionSpec({ ...deps, earlier }, owner, withoutBuilds(spec))
 }
 
 /** Returns the owner, limited to the scopes of the actor's token. Throws ProblemError `forbidden`. */
@@ -84,14 +87,9 @@ function checkSupported(state: State, { name, spec }: Job, { queue }: JobChanges
 }
 
 /** The name of an image may mean another one by now, but the job runs the digest that it has pinned. */
-async function checkImage({ cluster, digestNow }: ServiceDeps, role: RoleSpec): Promise<void> {
+async function checkImage(deps: ServiceDeps, role: RoleSpec): Promise<void> {
   const { image, image_digest: digest } = role
-  if (!image || !digest) return
-  const state = cluster.state()
-  const exists = imageFor(state, digest)
-    ? !isImageMissing(state, digest)
-    : state.nodes.some(({ id }) => hasImage(state, id, digest)) || !!(await digestNow?.(image))
-  if (!exists)
+  if (image && digest && !(await imageExists(deps, image, digest)))
     throw invalidSpecField(
       '/image',
       `image ${image} (${digest.slice(0, 19)}) is no longer on the cluster, and no registry has answered for it`,

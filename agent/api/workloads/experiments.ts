@@ -17,6 +17,9 @@ import { formOf } from '../../../contract/flows/document.ts'
 import { create, readSpec, viewOf } from './submit.ts'
 import { applyPlan } from '../deletion/plan.ts'
 import { planExperimentDeletion } from './deletion.ts'
+import type { Rerun } from '../../../contract/api/routes/resume.ts'
+import { rerunDocument } from './rerun/document.ts'
+import { stopUnusedBuilds } from './unused-builds.ts'
 
 export type ExperimentService = ReturnType<typeof createExperiments>
 
@@ -33,22 +36,28 @@ export function createExperiments(deps: ServiceDeps) {
     'lists of experiments in progress on one agent',
     limits.waitingRequestsPerUser,
   )
+  /** Submits a spec, a pipeline, a sweep or the call of a template. `input` is the raw request body. */
+  async function submitInput(
+    actor: Actor,
+    input: unknown,
+    options: { dryRun: boolean; idempotencyKey?: string | undefined },
+  ): Promise<Experiment> {
+    authorize(actor, 'experiment:create')
+    if (formOf(input) !== 'spec')
+      return costly.run(actor, () => deps.features.submitDocument(deps, actor, input, options))
+    const spec = await readSpec(cluster, actor, input)
+    const { tasks, bytes } = sizeOfSpec(spec)
+    const submit = () => create(deps, actor, spec, { ...options, input })
+    // These take long to plan, apply or copy. One at a time, they leave time for heartbeats and for other users.
+    return options.dryRun || tasks > 16 || bytes > 16 * 1024 ? costly.run(actor, submit) : submit()
+  }
   return {
-    /** Submits a spec, a pipeline, a sweep or the call of a template. `input` is the raw request body. */
-    async create(
-      actor: Actor,
-      input: unknown,
-      options: { dryRun: boolean; idempotencyKey?: string | undefined },
-    ): Promise<Experiment> {
-      authorize(actor, 'experiment:create')
-      if (formOf(input) !== 'spec')
-        return costly.run(actor, () => deps.features.submitDocument(deps, actor, input, options))
-      const spec = await readSpec(cluster, actor, input)
-      const { tasks, bytes } = sizeOfSpec(spec)
-      const submit = () => create(deps, actor, spec, { ...options, input })
-      // These take long to plan, apply or copy. One at a time, they leave time for heartbeats and for other users.
-      return options.dryRun || tasks > 16 || bytes > 16 * 1024 ? costly.run(actor, submit) : submit()
-    },
+    create: submitInput,
+    rerun: async (actor: Actor, ref: string, request: Rerun, idempotencyKey?: string): Promise<Experiment> =>
+      submitInput(actor, await rerunDocument(cluster, actor, ref, request), {
+        dryRun: false,
+        idempotencyKey,
+      }),
     continuation: continuation.bind(null, cluster),
     lineage: lineage.bind(null, cluster),
     async list(
@@ -96,6 +105,7 @@ export function createExperiments(deps: ServiceDeps) {
       // A repeated stop has no effect, because the client may be retrying after a lost response.
       if (!stop_requested || (force && !isFinal(state)))
         await cluster.propose({ type: 'workload.stop', id, ...(force ? { force } : {}) }, actor)
+      await stopUnusedBuilds(cluster, actor, id)
       return viewOf(cluster.state(), id)
     },
     async delete(actor: Actor, ref: string, ifVersion?: number): Promise<void> {

@@ -27,7 +27,7 @@ import { sessionLimitsOf, userOf } from '../access/actors.ts'
 import { mayUseUpload } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import { stateWith } from './archive.ts'
-import { type ServiceDeps, spacePatienceMs, type SpecStep } from '../context.ts'
+import { type EarlierJob, type ServiceDeps, spacePatienceMs, type SpecStep } from '../context.ts'
 import { explainSpec } from './explanations.ts'
 import { experimentView, noteView, scriptNotes } from '../views.ts'
 import type { Idempotency } from '../../state/resources/commands.ts'
@@ -39,6 +39,8 @@ import { checkGpuSelection } from './job-script/gpu-selection.ts'
 import { pendingScripts } from '../../../contract/workload/spec.ts'
 import { collectWarnings } from './warnings.ts'
 import { payersFor } from '../../state/quotas/quota-team.ts'
+import { continuedJob, repeatedJob } from './rerun/earlier-job.ts'
+import { withEarlierImages, withEarlierVersions } from './rerun/pins.ts'
 
 export interface CreateOptions {
   readonly dryRun: boolean
@@ -113,7 +115,8 @@ async function submit(
   const { deps, warnings } = collectWarnings(shared)
   const { cluster, space } = deps
   const owner = userOf(actor)
-  const spec = await withResume(deps, actor, await resolveSpec(deps, actor, requested))
+  const repeated = await repeatedJob(deps, actor, requested, options.lineage)
+  const spec = await withResume(deps, actor, await resolveLike(repeated, deps, actor, requested))
   await checkGpuSelection(deps, owner, spec, options.dryRun ? pendingScripts(options.input) : {})
   const matches = [
     ...(await resumeSource(deps, actor, spec)),
@@ -140,7 +143,8 @@ async function submit(
   }
   await waitForSpace(space, spacePatienceMs)
   checkRunnable(cluster.state(), spec, owner)
-  const exact = await provisionSpec(deps, actor, spec)
+  const earlier = repeated ?? (await continuedJob(deps, owner, spec.resume))
+  const exact = await provisionSpec({ ...deps, earlier }, actor, spec)
   const id = newId((deps.now ?? Date.now)())
   const created = await cluster.propose(
     {
@@ -162,6 +166,18 @@ async function submit(
 /** Authorizes what a spec names, and pins it to its current version. Throws ProblemError `invalid_spec` or `forbidden`. */
 export const resolveSpec = (deps: ServiceDeps, actor: Actor, requested: ExperimentSpec) =>
   runSteps(deps.features.resolveSteps, deps, actor, requested)
+
+/** Like `resolveSpec`, but with the versions of the job that the spec repeats, if there is one. */
+async function resolveLike(
+  earlier: EarlierJob | undefined,
+  deps: ServiceDeps,
+  actor: Actor,
+  { rerun: _, ...requested }: ExperimentSpec,
+): Promise<ExperimentSpec> {
+  if (!earlier) return resolveSpec(deps, actor, requested)
+  const spec = await resolveSpec(deps, actor, withEarlierVersions(requested, earlier))
+  return withEarlierImages(deps, spec, earlier)
+}
 
 /** Downloads the code of a resolved spec, and starts its package builds. */
 export const provisionSpec = (deps: ServiceDeps, actor: Actor, resolved: ExperimentSpec) =>

@@ -1,14 +1,13 @@
 // A pickled model loads reliably only with the packages that wrote it, so its server reuses those of its experiment.
-import { text } from 'node:stream/consumers'
 import type { RoleSpec } from '../../../contract/index.ts'
-import { type KernelUse, lockFile } from '../../../contract/kernels/kernel.ts'
+import type { KernelUse } from '../../../contract/kernels/kernel.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { isBuilt, kernelTreeOf } from '../../state/images/kernels.ts'
+import { isBuilt } from '../../state/images/kernels.ts'
 import { readableVersion } from '../../state/resources/models.ts'
 import type { State } from '../../state/state.ts'
-import { TreeView } from '../../store/trees/view.ts'
+import { lockOfBuild } from '../../api/workloads/locks.ts'
 import type { ServedModel } from './served-model.ts'
 
 type Deps = Pick<ServiceDeps, 'cluster' | 'blobs'>
@@ -23,9 +22,6 @@ interface Request {
   readonly source: Deployment
   readonly model: ServedModel | undefined
 }
-
-/** A build's code can write its lock, so only this much of it is read. */
-const lockBytes = 256 * 1024
 
 /**
  * Returns the image and the kernels of the experiment that trained the model, if the server should use them. The Python
@@ -42,7 +38,7 @@ export async function trainingPackages(
   const usesOwnImage = runtime.origin === 'built-in' && runtime.image !== null && !request.source.environment
   if (runtime.name !== 'mlflow' || !usesOwnImage) return undefined
   for (const { build } of packages?.kernels ?? [])
-    if (build && /(^|[\s":])mlflow ?[=@]/m.test(await lockOf(deps, build))) return packages
+    if (build && /(^|[\s":])mlflow ?[=@]/m.test(await lockOfBuild(deps, build))) return packages
   return undefined
 }
 
@@ -67,12 +63,4 @@ function packagesOfExperiment(state: State, { owner, source, model }: Request): 
     base: { image, ...(image_digest && { image_digest }), ...(image_arch && { image_arch }) },
     kernels: kernels.map(({ name, build }) => ({ name, ...(build && { build }) })),
   }
-}
-
-async function lockOf({ cluster, blobs }: Deps, build: string): Promise<string> {
-  const tree = kernelTreeOf(cluster.state(), build)
-  const view = tree && (await TreeView.ofOutputs(blobs, tree))
-  const entry = await view?.find(lockFile)
-  if (!view || entry?.type !== 'file' || entry.bytes === 0) return ''
-  return text(view.content.read(entry, { start: 0, end: Math.min(entry.bytes, lockBytes) - 1 }))
 }

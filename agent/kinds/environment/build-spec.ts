@@ -58,6 +58,9 @@ export interface Layer {
   /** How often it was built again because the mirror got more packages of its date. */
   readonly generation?: number
   readonly limits?: GpuLimits
+  /** The exact packages that an earlier job got for this definition. */
+  readonly lock?:
+    { readonly conda: string[]; readonly pip: string[]; readonly python: string | undefined } | undefined
 }
 
 /** A kernel's build target: a role with its image and architecture, on top of the kernels in `below`. */
@@ -96,6 +99,7 @@ function dependenciesKey(layer: Layer, { role, below }: Base): string {
     ...variables,
     ...versionVariables(layer),
     ...(generation && { generation }),
+    ...(layer.lock && { lock: layer.lock }),
   })
   return hash('sha256', JSON.stringify([...parts, ...own, ...settings]))
 }
@@ -147,6 +151,16 @@ function projectVariables(layer: Layer, base: Base): Record<string, string | und
   }
 }
 
+/** A lock has only the minor version of Python, so a request for a patch version stays. */
+function lockVariables({ lock, kernel, project }: Layer): Record<string, string> {
+  if (!lock) return {}
+  const isRequested = (kernel.python ?? project?.plan.python)?.startsWith(`${lock.python}.`)
+  return {
+    KERNEL_LOCK: JSON.stringify(lock.pip),
+    ...(lock.python && !isRequested && { KERNEL_PYTHON: lock.python }),
+  }
+}
+
 /** Returns the workload that runs container/builds/build-kernel.sh. */
 export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec {
   const { role, below, queue: requestedQueue, constraints: placement = [] } = base
@@ -160,8 +174,12 @@ export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec 
     ...layer.variables,
     ...sources,
     ...projectVariables(layer, base),
+    ...lockVariables(layer),
     KERNEL_CHANNELS: channels.join('\n'),
-    KERNEL_CONDA: conda.map((line) => (isOtherPython(line, layer.kernel) ? 'python' : line)).join('\n'),
+    KERNEL_CONDA: conda
+      .map((line) => (isOtherPython(line, layer.kernel) ? 'python' : line))
+      .concat(layer.lock?.conda ?? [])
+      .join('\n'),
     KERNEL_PIP: pip.join('\n'),
     KERNEL_CONSTRAINTS: constraints.join('\n'),
     KERNEL_NEEDS_PYTHON: layer.needsPython ? '1' : undefined,

@@ -30,8 +30,10 @@ import { withGpuLimits } from './gpu-limits.ts'
 import { runLayer } from './project.ts'
 import { checkVersions, withCommitTime, withGeneration } from './versions.ts'
 import { resourceName } from '../../../contract/kinds/define.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { withEarlierLock } from './earlier-lock.ts'
 
-interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow' | 'warn' | 'now'> {
+interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow' | 'warn' | 'now' | 'earlier'> {
   readonly actor: Actor
   readonly owner: string
   readonly spec: WorkloadSpec
@@ -52,12 +54,12 @@ export async function withKernels(
   const spec = await withCommitTime(deps, owner, requested)
   const roles: WorkloadSpec['roles'] = {}
   for (const [name, role] of Object.entries(spec.roles))
-    roles[name] = await roleWithKernels({ ...deps, actor, owner, spec, preset }, role)
+    roles[name] = await roleWithKernels({ ...deps, actor, owner, spec, preset }, name, role)
   return { ...spec, roles }
 }
 
-async function roleWithKernels(request: Request, requested: RoleSpec): Promise<RoleSpec> {
-  const { cluster, owner, spec } = request
+async function roleWithKernels(request: Request, name: string, requested: RoleSpec): Promise<RoleSpec> {
+  const { cluster, owner, spec, earlier, warn } = request
   const editorName = editorKernelOf(requested.command)
   const editor = editorName && editorLayerOf(cluster.state(), editorName, owner)
   const { layers: found, notes } = await layersOf(request, requested)
@@ -79,7 +81,9 @@ async function roleWithKernels(request: Request, requested: RoleSpec): Promise<R
   for (const layer of layers) {
     const withApt = await withSystemPackages(request, role, !!layer.environment)
     const limited = withGpuLimits(cluster.state(), layer, { spec, role, nodes })
-    kernels.push(await use(request, limited, { ...base, role: withApt, below: kernels }))
+    const target = { ...base, role: withApt, below: kernels }
+    const current = withGeneration(cluster.state(), limited, target)
+    kernels.push(await use(request, await withEarlierLock(request, name, current, target), target))
   }
   if (editor) {
     const built = await use(request, editor.layer, { ...base, role: { ...role, ...editor.image }, below: [] })
@@ -87,7 +91,11 @@ async function roleWithKernels(request: Request, requested: RoleSpec): Promise<R
   }
   const variables = layers.flatMap(({ kernel }) => Object.entries(kernel.variables ?? {}))
   const env = { ...Object.fromEntries(variables.map(([name, value]) => [name, String(value)])), ...role.env }
-  return { ...(await withSystemPackages(request, role)), kernels: described(kernels, layers, notes), env }
+  const complete = await withSystemPackages(request, role)
+  const apt = earlier?.row.spec.roles[name]?.image_build
+  if (earlier?.isExact && apt && apt !== complete.image_build)
+    warn?.(message('rerun.apt', { job: earlier.row.id }))
+  return { ...complete, kernels: described(kernels, layers, notes), env }
 }
 
 /** Tells clients which of the project's files are used. Without a project kernel, an inactive one carries the notes. */

@@ -27,6 +27,7 @@ import { isInSpace, withoutSeeds } from './search.ts'
 import { flowOf, prepare } from './submit.ts'
 import { freeSlots, rankedTrials, settingsOf, trialsOf, trialsToRepeat } from './sweep.ts'
 import { jobScriptMark, jobScriptMarkOf } from '../../migrations/rows/job-scripts.ts'
+import { documentToRepeat } from '../../state/workloads/flows.ts'
 
 /** The requests about pipelines and sweeps, other than those for every experiment. */
 export class FlowService {
@@ -81,7 +82,7 @@ export class FlowService {
 
   async document(actor: Actor, ref: string, consistency: Consistency): Promise<Document> {
     const { name, flow, spec, tasks, parent, awaits_jobs } = await this.#read(actor, ref, consistency)
-    if (flow) return documentToRepeat(flow, awaits_jobs)
+    if (flow) return omitFields(documentToRepeat(flow, awaits_jobs), ['rerun'])
     if (tasks.length) return specToInput(spec)
     throw new ProblemError('conflict', `${name} has no spec of its own.`, {
       hint: `See the spec of ${parent}.`,
@@ -240,7 +241,3 @@ function childView(row: ChildRow): Child {
     pruned,
   }
 }
-
-/** After the wait, the other jobs may be deleted. */
-const documentToRepeat = ({ document }: FlowOf, awaitsJobs: boolean | undefined): Document =>
-  awaitsJobs === false ? omitFields(document, ['after']) : document

@@ -2,6 +2,7 @@ import { isFinal, ProblemError, type RunState } from '../../../contract/index.ts
 import type { Sweep } from '../../../contract/flows/sweep.ts'
 import { descendantsOf, workloadRefs } from '../core/references.ts'
 import type { ChildOf, FlowOf, State, WorkloadRow } from '../state.ts'
+import { type Document, omitFields } from '../../../contract/flows/document.ts'
 
 export type FlowRow = WorkloadRow & { readonly flow: FlowOf }
 export type ChildRow = WorkloadRow & { readonly child: ChildOf }
@@ -38,3 +39,7 @@ export function wholeFamily(state: State, root: WorkloadRow): WorkloadRow[] {
     throw new ProblemError('busy', `${root.name} is being restored from the archive.`)
   return family
 }
+
+/** After the wait, the other jobs may be deleted. */
+export const documentToRepeat = ({ document }: FlowOf, awaitsJobs: boolean | undefined): Document =>
+  awaitsJobs === false ? omitFields(document, ['after']) : document

@@ -47,7 +47,8 @@ export const doubtfulRetry = ({ name, id }: WorkloadRow, why: string): ProblemEr
     hint: `Check \`submarine experiment files ${id}\`, and add --force to retry it anyway.`,
   })
 
-const hasRun = (task: TaskRow) => [task, ...(task.past ?? [])].some(({ started_at }) => started_at)
+export const hasRun = (task: TaskRow): boolean =>
+  [task, ...(task.past ?? [])].some(({ started_at }) => started_at)
 
 const refusal = ({ name, id }: WorkloadRow, why: string, hint?: string) =>
   new ProblemError('conflict', `Cannot retry ${name}: ${why}.`, {

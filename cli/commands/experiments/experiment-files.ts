@@ -1,5 +1,4 @@
 import { type Command, Option } from 'commander'
-import type { Client } from '../../../contract/api/client.ts'
 import type { Artifact, Experiment } from '../../../contract/api/objects.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
@@ -12,12 +11,15 @@ import type { Terminal } from '../../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../../tool.ts'
 import { downloadArchive, downloadUnsavedArchive } from '../../transfer/archive.ts'
 import { downloadOutputs } from '../../transfer/download.ts'
-import { findExperiment, findResult, findTask } from './resolve.ts'
+import { findNamed, findResult, findTask } from './resolve.ts'
 import { nameFrom } from './run.ts'
-import { Exit, exitCode, ifMissing } from '../../failure.ts'
+import { Exit, exitCode } from '../../failure.ts'
 import { unsavedText } from '../../output/unsaved.ts'
 import { listOutputs, type OutputQuery, unsavedAttempts } from '../../transfer/list-outputs.ts'
 import { noUnsavedFiles, outputPathOf, unsavedVerbs } from './experiment-unsaved.ts'
+import { codeTask } from '../../../contract/api/routes/files.ts'
+import { diffVerb } from './experiment-diff.ts'
+import { saveRecords } from './job-records.ts'
 
 interface ArtifactOptions extends CommonOptions {
   to?: string
@@ -25,6 +27,7 @@ interface ArtifactOptions extends CommonOptions {
   archive?: string
   task?: string
   unsaved?: boolean
+  code?: boolean
 }
 
 const aboutOutputs =
@@ -41,39 +44,53 @@ export function experimentFileVerbs(experiment: Command, tool: Tool): void {
         '--unsaved',
         'Include only the files that are still on their node, also those of replaced attempts',
       )
+      .addOption(
+        new Option('--code', 'Use the code that ran instead of the outputs').conflicts(['task', 'unsaved']),
+      )
       .action((id: string, given: string | undefined, options: ArtifactOptions) =>
         connected(tool, options, async (connection) => {
           const purpose = name === 'files' ? 'list' : 'take'
-          const found = await findResult(terminal, connection.client, id, purpose)
+          const found = options.code
+            ? await findNamed(connection.client, id, purpose)
+            : await findResult(terminal, connection.client, id, purpose)
           const path = outputPathOf(given)
           const download = name === 'download' ? (options.to ?? nameFrom(found.id)) : undefined
-          await artifacts(terminal, connection, found, path, { ...options, download })
+          await (options.code ? code : artifacts)(terminal, connection, found, path, { ...options, download })
         }),
       )
   outputsVerb('files', "List an experiment's outputs")
-  outputsVerb('download', "Download an experiment's outputs, or resume a download")
+  outputsVerb('download', "Download an experiment's outputs or code, or resume a download")
     .option('--to <dir>', 'Local directory (default: the ID of the experiment)')
     .addOption(new Option('--archive <file>', "Download one task's files as a tar file").conflicts('to'))
   unsavedVerbs(experiment, tool)
-  verb(
-    experiment,
-    'diff <id>',
-    "Show the uncommitted git changes in an experiment's code\n\nShows the changes of tracked files since the recorded commit. Requires permission to run the experiment.",
-  ).action((id: string, options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const found = await findExperiment(client, id)
-      const git = found.spec.code?.git
-      const diff = git?.dirty ? await readDiff(client, found.id) : ''
-      if (!git) terminal.err(`The code of ${found.id} was not uploaded from a git repository.\n`)
-      else terminal.err(`Commit ${plain(git.commit)}${diff ? '' : ', with no recorded changes'}\n`)
-      print(terminal, options.output, { git: git ?? null, diff }, () => diff)
-    }),
-  )
+  diffVerb(experiment, tool)
 }
 
-async function readDiff(client: Client, experiment: string): Promise<string> {
-  const response = await client.raw('experiments.code_diff', { params: { experiment } }).catch(ifMissing)
-  return response?.text() ?? ''
+async function code(
+  terminal: Terminal,
+  connection: Connection,
+  found: Experiment,
+  path: string | undefined,
+  { download, archive, output }: ArtifactOptions,
+): Promise<void> {
+  const query = { experiment: found.id, task: codeTask, path }
+  if (archive !== undefined) {
+    await downloadArchive(terminal, connection, { ...query, file: archive })
+    return print(terminal, output, { archive }, () => '')
+  }
+  const list = async () =>
+    download === undefined
+      ? (await listOutputs(connection.client, query, { list: 'files' })).items
+      : downloadOutputs(terminal, connection, { ...query, destination: download })
+  const items = found.spec.code ? await list() : []
+  if (!found.spec.code) terminal.err(`${found.id} has no uploaded code.\n`)
+  if (!items.length && path !== undefined)
+    throw new ProblemError('not_found', `The code of ${found.id} has no files at ${plain(path)}.`)
+  if (download !== undefined && path === undefined)
+    await saveRecords(terminal, connection.client, found, download)
+  print(terminal, output, { items, next_page_token: null, resource_version: found.resource_version }, () =>
+    items.length && download === undefined ? artifactTable(new Map(), items) : '',
+  )
 }
 
 async function artifacts(

@@ -10,6 +10,7 @@ import { type CommonOptions, connected, consistencyOf, readVerb, type Tool } fro
 import { integerOption } from '../options.ts'
 import { collect, listAll } from '../pages.ts'
 import { shortReason } from '../../../contract/messages/waiting.ts'
+import { isFinal } from '../../../contract/workload/states.ts'
 
 interface PsOptions extends CommonOptions {
   all?: boolean
@@ -22,7 +23,7 @@ export function psVerb(program: Command, tool: Tool): void {
   readVerb(
     program,
     'ps',
-    'List your active experiments, notebooks and endpoints\n\nJSON and YAML have the lists `items` (experiments), `notebooks` and `endpoints`. To include other users, run `submarine experiment list`.',
+    'List your active experiments, notebooks and endpoints\n\nUnfinished builds are listed too. JSON and YAML have the lists `items` (experiments), `notebooks`, `endpoints` and `builds`. To include other users, run `submarine experiment list`.',
   )
     .option('-a, --all', 'Include finished experiments')
     .option('-q, --quiet', 'Print only the IDs of the experiments')
@@ -74,7 +75,7 @@ const serverColumns: Column<Server>[] = [
   { title: 'DETAILS', cell: ({ reason }) => plain(reason ? (shortReason(reason) ?? reason.message) : '-') },
 ]
 
-/** Lists the user's notebook sessions and endpoints that hold or wait for resources. */
+/** Lists the user's notebook sessions, endpoints and builds that hold or wait for resources. */
 async function serversOf(client: Client, owner: string, options: CommonOptions) {
   const query = consistencyOf(options)
   // The token may not be allowed to list them.
@@ -82,19 +83,21 @@ async function serversOf(client: Client, owner: string, options: CommonOptions) 
     if (error instanceof ProblemError && error.code === 'forbidden') return { items: [] }
     throw error
   }
-  const [sessions, endpoints] = await Promise.all([
+  const [sessions, endpoints, builds] = await Promise.all([
     client.call('sessions.list', { query }).catch(ifForbidden),
     listAll(client, 'endpoints.list', { local: options.local ?? false }).catch(ifForbidden),
+    client.call('kernels.list', { query }).catch(ifForbidden),
   ])
   return {
     notebooks: sessions.items.filter(
       (one) => one.owner === owner && one.state !== 'stopped' && one.state !== 'failed',
     ),
     endpoints: endpoints.items.filter((one) => one.owner === owner && one.replicas.some(isActive)),
+    builds: builds.items.filter((one) => one.owner === owner && !isFinal(one.state)),
   }
 }
 
-function serverTable({ notebooks, endpoints }: Awaited<ReturnType<typeof serversOf>>): string {
+function serverTable({ notebooks, endpoints, builds }: Awaited<ReturnType<typeof serversOf>>): string {
   const rows: Server[] = [
     ...notebooks.map((one) => ({ ...one, kind: 'notebook', nodes: [one.cluster ?? one.node] })),
     ...endpoints.map((one) => ({
@@ -102,6 +105,8 @@ function serverTable({ notebooks, endpoints }: Awaited<ReturnType<typeof servers
       kind: 'endpoint',
       nodes: one.replicas.filter(isActive).map(({ cluster, node }) => cluster ?? node),
     })),
+    // Only its ID finds a build.
+    ...builds.map((one) => ({ ...one, kind: 'build', name: one.id, nodes: [] })),
   ]
   return rows.length ? `\n${table(serverColumns, rows)}` : ''
 }

@@ -58,19 +58,26 @@ export async function findRunning(client: Client, idOrName: string): Promise<Exp
   return items[0] ? findExperiment(client, items[0].id) : newest
 }
 
-/**
- * Like `findExperiment`, but returns the best trial of a sweep, or the last step of a pipeline, which has its outputs.
- * Throws ProblemError `conflict` for an ambiguous name, unless the files are only listed.
- */
+/** Like `findExperiment`, but throws ProblemError `conflict` for an ambiguous name, unless the files are only listed. */
+export async function findNamed(
+  client: Client,
+  idOrName: string,
+  purpose: 'take' | 'list',
+): Promise<Experiment> {
+  const named = await findExperiment(client, idOrName)
+  if (named.name_conflict && purpose === 'take') throw ambiguousJobName(named.name_conflict)
+  return named
+}
+
+/** Like `findNamed`, but returns the best trial of a sweep, or the last step of a pipeline, which has its outputs. */
 export async function findResult(
   terminal: Terminal,
   client: Client,
   idOrName: string,
   purpose: 'take' | 'list' = 'take',
 ): Promise<Experiment> {
-  const named = await findExperiment(client, idOrName)
+  const named = await findNamed(client, idOrName, purpose)
   const { id, state, name_conflict } = named
-  if (name_conflict && purpose === 'take') throw ambiguousJobName(name_conflict)
   const hasFailed = state === 'Failed' || state === 'Stopped'
   const warning = name_conflict ?? (hasFailed && render(message('input.unsuccessful', { job: id, state })))
   if (warning) terminal.err(`${terminal.paint('yellow', 'warning:')} ${plain(warning)}\n`)

@@ -289,12 +289,16 @@ async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): P
   })
 }
 
+/** A line in quotes is meant for a shell, as in a spec. */
+export function commandField(words: string[], entrypoint?: string): Pick<ExperimentInput, 'command'> {
+  const isLine = words.length === 1 && /\s/.test(words[0] ?? '') && !entrypoint
+  return words.length ? { command: isLine ? (words[0] ?? '') : words } : {}
+}
+
 export function specOf(terminal: Terminal, command: string[], options: RunOptions): ExperimentInput {
-  // A line in quotes is meant for a shell, as in a spec.
-  const isLine = command.length === 1 && /\s/.test(command[0] ?? '') && !options.entrypoint
   return {
     name: options.name ?? defaultName(terminal),
-    ...(command.length ? { command: isLine ? (command[0] ?? '') : command } : {}),
+    ...commandField(command, options.entrypoint),
     ...(options.nodes ? { nodes: options.nodes } : {}),
     ...(options.type ? { type: options.type } : {}),
     ...(options.entrypoint === undefined ? {} : { entrypoint: options.entrypoint }),

@@ -11,6 +11,7 @@ import sys
 
 import compiled_packages
 import dates
+import earlier_lock
 import indexes
 import missing
 import python_choice
@@ -318,6 +319,7 @@ def main():
     try:
         build = Build(earlier)
         build.run()
+        earlier_lock.restore(build)
         finish(build)
         link_startup()
     except Failure as failure:

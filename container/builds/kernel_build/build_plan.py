@@ -16,6 +16,9 @@ is_conda = (prefix / "conda-meta").exists()
 pack = os.environ.get("KERNEL_PACK")
 # A time in RFC 3339 and UTC, or empty.
 as_of = os.environ.get("KERNEL_AS_OF", "")
+# Set if the build repeats an earlier job. The pins are the pip packages of that job's lock.
+is_repeat = "KERNEL_LOCK" in os.environ
+locked_pins: "list[str]" = json.loads(os.environ.get("KERNEL_LOCK", "[]"))
 
 # The fields of `Project` in contract/kernels/project.ts, and those that build-spec.ts adds.
 project: "dict[str, Any]" = {

@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import shutil
 import sys
 from pathlib import Path
@@ -27,7 +26,7 @@ from build_plan import (
 )
 from installers import Pip
 from python_scripts import adopt_scripts
-from site_packages import site_of
+from site_packages import site_of, without_password
 from tool_output import say
 
 site = site_of(prefix)
@@ -41,7 +40,7 @@ def _write_lock(build, own):
     with (prefix / "kernel.lock.yml").open("a") as lock:
         if lines:
             lock.write("  - pip:\n" if is_conda else "pip:\n")
-        lock.writelines("    - %s\n" % json.dumps(re.sub(r"(https?://)[^/\s]*@", r"\1", line)) for line in lines)
+        lock.writelines("    - %s\n" % json.dumps(without_password(line)) for line in lines)
         if not is_conda and (as_of or not is_image_python):
             lock.write('python: "3.%d%s"\n' % (sys.version_info[1], "t" * ("t" in sys.abiflags)))
         if as_of and (not is_locked or dates.covers(python_choice.index_pins(build.wanted))):

@@ -17,7 +17,7 @@ from typing import Generator, Sequence, Union
 from urllib.parse import unquote
 
 import indexes
-from build_plan import UV, as_of, definition, directory, main_file, prefix, project, read, work, write
+from build_plan import UV, as_of, definition, directory, locked_pins, main_file, prefix, project, read, work, write
 from corrected_metadata import GYM_PINS
 from site_packages import Package, compile_bytecode, normalize, site_of
 from tool_output import Failure, run, say
@@ -133,6 +133,9 @@ class UvPip:
             lines = re.sub(r"(?m)^(-e +)?(?=\.)", lambda found: "%s%s/" % (found.group(), copy.parent), lines)
             self.args += ["-r", temporary_file(copy, lines)]
         self.args += project["with"]
+        # A URL would conflict with the requirement that it came from, so earlier_lock.py installs those.
+        versions = [pin for pin in locked_pins if " @ " not in pin]
+        self.args += ["-r", write(work / "locked.txt", "\n".join(versions))] if versions else []
         self.constraints = os.environ.get("KERNEL_CONSTRAINTS", "").splitlines()
 
     def arguments(self) -> "list[str]":

@@ -11,7 +11,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Generator
 
-from build_plan import START_AGAIN, UV, as_of, is_locked, main_file, pack, prefix, project, read, work, write
+from build_plan import START_AGAIN, UV, as_of, is_locked, is_repeat, main_file, pack, prefix, project, read, work, write
 from installers import constraint_options
 from requirements import allows, applies, is_newer, name_of
 from resolutions import NoAnswer, look_up, resolve
@@ -32,7 +32,7 @@ def find_candidates() -> "list[int]":
     """Returns the minor versions to choose from, best first."""
     in_conda = re.findall(r"(?m)(?:^|:)python *([=<>~!\d].*)", os.environ.get("KERNEL_CONDA", ""))
     request = ",".join(filter(None, [os.environ.get("KERNEL_PYTHON")] + in_conda))
-    is_fixed = re.search(r"(^|,)=*\w", request) or pack or project.get("isOnPack")
+    is_fixed = re.search(r"(^|,)=*\w", request) or pack or project.get("isOnPack") or is_repeat
     # The users of an environment rely on its image's packages.
     if is_fixed or (prefix.name != "project" and not as_of) or not os.path.exists(UV):
         return []

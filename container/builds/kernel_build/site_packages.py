@@ -49,6 +49,14 @@ class Package:
             url += "#subdirectory=" + self.origin["subdirectory"]
         return "-e " + url if self.origin.get("dir_info", {}).get("editable") else "%s @ %s" % (self.name, url)
 
+    def public_pin(self) -> str:
+        """Returns the pin as a lock has it."""
+        return without_password(self.pin())
+
+
+def without_password(line: str) -> str:
+    return re.sub(r"(https?://)[^/\s]*@", r"\1", line)
+
 
 def packages_in(*directories: "str | Path") -> "dict[str, Package]":
     """Returns packages by name. As for imports, the first directory wins."""

@@ -4,6 +4,7 @@
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/code-changes.ts'
+  import { t as summary } from '../../messages/job-summary.ts'
   import Card from '../../ui/Card.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
   import Loading from '../../ui/Loading.svelte'
@@ -29,7 +30,10 @@
 
 {#if git}
   <Card title={t.title}>
-    <p>{t.commit} <code>{git.commit}</code>{git.branch ? ` (${git.branch})` : ''}</p>
+    <p>
+      {t.commit} <code>{git.commit}</code>{git.branch ? ` (${git.branch})` : ''}
+      {isDirty ? summary.dirty : ''}
+    </p>
     {#await loading}
       <Loading />
     {:then diff}

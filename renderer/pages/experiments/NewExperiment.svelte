@@ -17,6 +17,7 @@
   import SpecCard from './SpecCard.svelte'
   import { templateOf, templates } from './templates.ts'
   import Templates from './Templates.svelte'
+  import RerunChoice from './RerunChoice.svelte'
   import ContinueChoice from './ContinueChoice.svelte'
   import { needsYaml } from './form.ts'
   import FormMore from './FormMore.svelte'
@@ -120,6 +121,7 @@
       <Card>
         <div class="fields">
           <FormBasics {form} />
+          {#if from}<RerunChoice {form} id={from} />{/if}
           {#if mayContinue}<ContinueChoice {form} id={earlier} />{/if}
           <FormMore {form} hasResume={!mayContinue || !['', earlier].includes(form.values.resume)} />
         </div>

@@ -8,6 +8,7 @@
   import Choice from '../../ui/Choice.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import CodeChanges from './CodeChanges.svelte'
+  import JobCode from './JobCode.svelte'
   import SpecText from './SpecText.svelte'
 
   const { experiment }: { experiment: Experiment } = $props()
@@ -32,4 +33,5 @@
     {:catch error}<ProblemView problem={problemFrom(error)} />{/await}
   </Card>
   <CodeChanges {experiment} />
+  <JobCode {experiment} />
 </div>

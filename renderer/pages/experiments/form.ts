@@ -54,6 +54,7 @@ export interface FormValues extends KernelValues {
   after: string
   syncInterval: string
   resume: string
+  rerun: string
   /** One `NAME:TARGET[:ro]` per line. */
   volumes: string
   /** One `NAME[@VERSION][:TARGET]` per line. */
@@ -109,6 +110,7 @@ export const emptyForm = (): FormValues => ({
   after: '',
   syncInterval: '',
   resume: '',
+  rerun: '',
   volumes: '',
   datasets: '',
   storages: '',
@@ -239,7 +241,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     ...given({ inputs: inputs ?? '', sync_interval: values.syncInterval.trim() }),
     ...(volumes ? { volumes } : {}),
     ...given({ after: values.after.match(/[^\s,]+/g) ?? '' }),
-    ...given({ resume: values.resume.trim() }),
+    ...given({ resume: values.resume.trim(), rerun: values.rerun }),
     ...given({ models: values.models.match(/\S(.*\S)?/g) ?? '' }),
     ...(values.type !== 'sql' && kernelOf(values)),
     ...dataOf(values),
@@ -296,6 +298,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   after: ['after'],
   sync_interval: ['syncInterval'],
   resume: ['resume'],
+  rerun: ['rerun'],
   volumes: ['volumes'],
   env: ['env'],
   code: ['code'],
@@ -378,6 +381,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     volumes: (spec.volumes ?? []).map(formatVolumeMount).join('\n'),
     code: spec.code ?? null,
     resume: spec.resume ?? '',
+    rerun: spec.rerun ?? '',
     ...fromKernel(spec.kernel),
     ...fromData(spec),
     ...fromScheduling(spec),

@@ -250,8 +250,8 @@ export class NewExperiment {
       // Only the CLI can attach to an interactive experiment.
       const { interactive: _, ...spec } = value.spec
       const input = value.tasks.length
-        ? rerunInput(spec, value.tasks)
-        : await this.#api.call('experiments.document', { params: { experiment } })
+        ? rerunInput({ ...value, spec })
+        : { ...(await this.#api.call('experiments.document', { params: { experiment } })), rerun: value.id }
       this.author = [value.owner, value.handed_over_from].find((name) => name && name !== user)
       this.beginWith(this.author ? withoutAccess(input) : input)
       applyRemedy(this.values, explain(value)?.remedies?.[fix ?? -1])

@@ -13,6 +13,7 @@ import { href } from '../../app/routes.ts'
 import { inOrder } from '../../ui/order.ts'
 import { groupTag, xAxesOf } from './tags.ts'
 import { colorsOf } from './run-colors.ts'
+import { commitText } from '../../../contract/workload/git-record.ts'
 
 export interface SubjectMetric extends Omit<MetricSummary, 'step' | 'time'> {
   /** The ID of the run that has the points. */
@@ -63,7 +64,7 @@ export function runSubject(run: Run): Subject {
     project: run.project,
     command: commandOf(run),
     environment: job?.environment,
-    commit: job?.git?.commit ?? run.tags[sourceTags.commit],
+    commit: job?.git ? commitText(job.git) : run.tags[sourceTags.commit],
     inputs: [...(job?.inputs ?? []), ...run.datasets.map(({ name, digest }) => `${name} (${digest})`)].join(
       ', ',
     ),

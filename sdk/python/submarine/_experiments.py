@@ -169,6 +169,17 @@ class Experiment:
         self._client.experiments.retry(self._id_to_change(), **given)
         return self
 
+    def rerun(self, *, failed: bool = False, **spec: Any) -> Experiment:
+        """Submits a new experiment with the same code, packages, image and data versions, and returns it.
+
+        `spec` has the fields to change, such as `command`, `env` and `resources`. `failed` selects the failed tasks of
+        an array. Raises SubmarineError with the code "invalid_spec" if something that the experiment used is gone.
+        """
+        created = self._client.experiments.rerun(self._id_to_change(), spec=spec, failed=failed)
+        for one in created.get("warnings", []):
+            warn(one["message"])
+        return Experiment(self._client, created["spec"], created["id"])
+
     def wait_for_finish(self, print_output: bool = False, timeout: float | None = None) -> str:
         """Waits for the final state, and returns it: "Succeeded", "Failed" or "Stopped".
 

@@ -121,6 +121,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'experiments.retry': () => ({ body: {} }),
   'sweeps.sample': () => ({ body: {} }),
   'experiments.continuation': () => ({ body: {} }),
+  'experiments.rerun': () => ({ body: {} }),
   'templates.expand': () => ({ body: {} }),
   'workspace.report': () => ({ body: { notes: [] } }),
   'workspace.idle': () => ({ body: { stops_in_seconds: 0 } }),

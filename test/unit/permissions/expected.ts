@@ -70,6 +70,12 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
     other:  '401 401 404 +   404 404 404 +   403 404',
     shared: '401 401 403 +   +   +   +   +   403 404',
   },
+  'experiments.rerun': {
+    own:    '401 401 404 404 404 +   404 +   403 403',
+    team:   '401 401 403 404 +   +   +   +   403 404',
+    other:  '401 401 404 +   404 404 404 +   403 404',
+    shared: '401 401 403 +   +   +   +   +   403 404',
+  },
   'experiments.children': {
     own:    '401 401 404 404 404 +   404 +   403 +',
     team:   '401 401 +   404 +   +   +   +   403 404',
@@ -181,6 +187,12 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
     shared: '401 401 +   +   +   +   +   +   403 404',
   },
   'experiments.archive': {
+    own:    '401 401 404 404 404 +   404 +   403 +',
+    team:   '401 401 +   404 +   +   +   +   403 404',
+    other:  '401 401 404 +   404 404 404 +   404 404',
+    shared: '401 401 +   +   +   +   +   +   403 404',
+  },
+  'experiments.lock': {
     own:    '401 401 404 404 404 +   404 +   403 +',
     team:   '401 401 +   404 +   +   +   +   403 404',
     other:  '401 401 404 +   404 404 404 +   404 404',
@@ -530,6 +542,7 @@ export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
   'experiments.continuation': ['experiment:read', 'artifact:read'],
   'templates.expand': ['template:read'],
   'experiments.retry': ['experiment:read'],
+  'experiments.rerun': ['experiment:read'],
   'notebooks.put': ['notebook:edit'],
   'projects.put': ['project:edit'],
   'projects.offer': ['experiment:share'],

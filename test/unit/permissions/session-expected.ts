@@ -6,7 +6,7 @@ export const sessionRoutes = `
   experiments.create experiments.retry experiments.stop templates.expand experiments.continuation experiments.lineage
   experiments.list experiments.get experiments.code_diff experiments.explanation experiments.children experiments.document
   experiments.events experiments.logs experiments.metrics events.list watch kernels.list sessions.list sessions.get
-  experiments.artifacts experiments.artifact experiments.artifact_batch experiments.archive
+  experiments.artifacts experiments.artifact experiments.artifact_batch experiments.archive experiments.lock experiments.rerun
   me.get auth.can_i gateway.get trash.list users.list users.get teams.list teams.get
   cluster.get cluster.replication releases.list releases.file nodes.list nodes.get nodes.load
   projects.list projects.get projects.keys runs.counts runs.search runs.series runs.mediaKeys runs.media

@@ -42,7 +42,21 @@ export async function continuation(
   const { row } = await findJob(cluster, actor, ref)
   authorize(actor, 'experiment:create')
   authorize(actor, 'experiment:read', workloadTarget(cluster.state(), row))
-  const base = omitFields(settingsOf(row, userOf(actor), given), [
+  const settings = settingsOf(row, userOf(actor), given)
+  const spec: Document = { ...withOverrides(settings, given, row), resume: row.id }
+  await checkSameScript(cluster, actor, { name: ref, newest: row }, spec)
+  const isMerged = (field: string) => ['resources', 'env'].includes(field)
+  return {
+    spec,
+    inherited: Object.keys(settings).filter(
+      (field) => field in spec && (isMerged(field) || !(field in given)),
+    ),
+  }
+}
+
+/** Applies the fields that a user has given to the settings of an earlier job. */
+export function withOverrides(settings: Document, given: Document, row: WorkloadRow): Document {
+  const base = omitFields(settings, [
     // A list replaces the earlier one, because two mounts cannot have the same target.
     ...Object.keys(given).filter((field) => Array.isArray(given[field])),
     ...(given.nodes ? ['roles'] : []),
@@ -50,13 +64,7 @@ export async function continuation(
     ...(given.notebook ? ['command', 'entrypoint'] : []),
   ])
   if (isDocument(base.roles) && !base.resources) base.roles = overriddenRoles(base.roles, given)
-  const spec: Document = { ...merge(base, withGpuCount(given, row)), resume: row.id }
-  await checkSameScript(cluster, actor, { name: ref, newest: row }, spec)
-  const isMerged = (field: string) => ['resources', 'env'].includes(field)
-  return {
-    spec,
-    inherited: Object.keys(base).filter((field) => field in spec && (isMerged(field) || !(field in given))),
-  }
+  return merge(base, withGpuCount(given, row))
 }
 
 function settingsOf(row: WorkloadRow, user: string, given: Document): Document {

@@ -13,6 +13,7 @@ import {
   type Line,
   linesOf,
   missingModulesLine,
+  tracedFiles,
 } from './final-error.ts'
 import { gpusOf } from '../../attempt/gpu-errors.ts'
 import { hintFor } from './hints.ts'
@@ -54,7 +55,7 @@ export async function causeOf(attempt: Attempt, context: RunnerContext, signal: 
   )
   const isOwnError = kind !== 'build' && isRaisedByOwnCode(lines, found ?? '')
   const advise = (hint: Message | undefined) =>
-    withPackageHint(attempt, context, { error, hint, isOwnError }, signal)
+    withPackageHint(attempt, context, { error, hint, isOwnError, traced: tracedFiles(lines) }, signal)
   if (kind === 'build') return { line: shortened(error, longest.build), hint: await advise(missed) }
   const missingModules = await missingModulesIn(lines, secrets)
   const hint = await hintOf(attempt, context, { error, lines, missingModules }, signal).catch(

@@ -16,7 +16,7 @@ const mostLevels = 5
 
 /**
  * Searches the upper levels of a directory without following symlinks. Reads only files whose name is in `names`.
- * `modified` has the times of the Python files, in milliseconds since 1970. `named` has the files with one of `names`.
+ * `modified` has the time of each of `python`, in milliseconds since 1970. `named` has the files with one of `names`.
  */
 export async function codeFiles(
   directory: string,

@@ -105,6 +105,10 @@ export function finalError(
   return line && oneLine(line.text)
 }
 
+/** Returns the files of the user's code that tracebacks name, relative to /code. */
+export const tracedFiles = (lines: readonly Line[]): string[] =>
+  lines.flatMap(({ text }) => /File "(?:\/code\/|\.\/)?([^/"][^"]{0,1000})", line \d/.exec(text)?.[1] ?? [])
+
 /** Whether the traceback of `error` ends at a `raise` or an `assert` in the user's own code. */
 export function isRaisedByOwnCode(lines: readonly Line[], error: string): boolean {
   const end = lines.findLast(({ text }) => className.test(text) && error.startsWith(oneLine(text)))

@@ -70,7 +70,14 @@ export async function skippedHint(
       if (found && !mounts.some((target) => isWithin(file, target)))
         return adviceFor(found, at === file ? found.path : file.slice('/code/'.length))
     }
-  return undefined
+  const isOutside = (word: string) =>
+    workdirs.every(
+      (from) => ![...mounts, '/code'].some((one) => isWithin(path.posix.resolve(from, word), one)),
+    )
+  const outside = pathsIn(error).find(
+    (word) => /^(\/code\/(.*\/)?|\.\/)?\.\.\//.test(word) && isOutside(word),
+  )
+  return outside ? message('hint.outside_upload', { path: shown(outside) }) : undefined
 }
 
 /** A plain word, as in "column 'data' not found", counts only in an error about a file. */
@@ -91,8 +98,9 @@ function isModule({ path: at, why, isPackage }: SkippedPath, module: string): bo
   return why === 'ignored' && (endsIn('.py') || (isOwn && endsIn('/')))
 }
 
+const shown = (text: string) => text.slice(0, 300).replaceAll(/\p{C}/gu, '?')
+
 function adviceFor({ path: at, why, rule }: SkippedPath, wanted: string): Message {
-  const shown = (text: string) => text.slice(0, 300).replaceAll(/\p{C}/gu, '?')
   // `!data/` alone would leave out the files that another rule matches, such as `*.csv`.
   const lineFor = (one: string) =>
     `!/${shown(one)

@@ -7,6 +7,8 @@ import { message } from '../../../../contract/messages/cluster.ts'
 export interface CodeTimes {
   readonly commits: readonly number[]
   readonly files: readonly number[]
+  /** The same, only for the files in the traceback. */
+  readonly traced?: CodeTimes
 }
 
 export interface PackageFailure {
@@ -71,7 +73,10 @@ function lastBeforePause(times: readonly number[], end: number): number | undefi
 
 const dayOf = (time: number) => new Date(time).toISOString().slice(0, 10)
 
-function dateOf({ commits, files }: CodeTimes, end: number): string | undefined {
+function dateOf({ commits, files, traced }: CodeTimes, end: number): string | undefined {
+  // Other files may have been changed years later, without the failing code being run.
+  const ofTraceback = traced && dateOf(traced, end)
+  if (ofTraceback) return ofTraceback
   // The files of a ZIP download have the time of their commit. A few copied files do not make a project old.
   const ofFiles = lastBeforePause([...commits, ...files], end) ?? 0
   const isMost = files.filter((time) => time <= ofFiles).length > files.length / 2

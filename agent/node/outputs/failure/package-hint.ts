@@ -12,7 +12,7 @@ import { type CodeTimes, type PackageFailure, withAsOfHint } from './old-code.ts
 export async function withPackageHint(
   { task, workload, record }: Attempt,
   { cluster, folders, log }: RunnerContext,
-  failure: Pick<PackageFailure, 'error' | 'hint' | 'isOwnError'>,
+  failure: Pick<PackageFailure, 'error' | 'hint' | 'isOwnError'> & { readonly traced?: readonly string[] },
   signal: AbortSignal,
 ): Promise<Message | undefined> {
   const state = cluster.state()
@@ -25,7 +25,7 @@ export async function withPackageHint(
   if (!code || (isBuild && !file) || isOutOfMemory || task.runtime === 'process') return failure.hint
   const directory = folders.of(task.id, task.attempt).code
   const isConda = isBuild && env?.['KERNEL_CONDA'] && /(?<!\.lock)\.ya?ml$/.test(file ?? '')
-  const times = () => codeTimes(directory, signal)
+  const times = () => codeTimes(directory, failure.traced ?? [], signal)
   try {
     const other = isConda && (await pipFile(directory, code.directory ?? '', signal))
     if (other) return failure.hint ?? message('hint.without_conda', { file: other })
@@ -50,10 +50,20 @@ async function pipFile(directory: string, project: string, signal: AbortSignal):
   return names.find((name) => named.includes(path.join(project, name)))
 }
 
-/** Code from `--git` or from a client before 0.4 has only the time of its last commit. */
-async function codeTimes(directory: string, signal: AbortSignal): Promise<CodeTimes> {
-  const { commit, times } = await readRecord(directory)
+/** Code from `--git` or from a client before 0.4 has only the time of its last commit. `traced` are a traceback's files. */
+export async function codeTimes(
+  directory: string,
+  traced: readonly string[],
+  signal: AbortSignal,
+): Promise<CodeTimes> {
+  const { commit, times, files } = await readRecord(directory)
   const last = commitTime(commit)
   const commits = times?.map((seconds) => seconds * 1000) ?? (last ? [Date.parse(last)] : [])
-  return { commits, files: (await codeFiles(directory, new Set(), signal)).modified }
+  const { python, modified } = await codeFiles(directory, new Set(), signal)
+  const isTraced = (file = '') => traced.includes(file)
+  const ofTraceback = {
+    commits: commits.filter((_, at) => files?.[at]?.some(isTraced)),
+    files: modified.filter((_, at) => isTraced(python[at])),
+  }
+  return { commits, files: modified, traced: ofTraceback }
 }
