@@ -27,7 +27,7 @@ export function checkNotHandedOver(row: {
       'conflict',
       `${id} was handed over. It would run the code of ${author} with your secrets and volumes.`,
       {
-        hint: `Review the output of \`submarine experiment spec ${id}\`, and submit that.`,
+        hint: `Review the output of \`submarine experiment spec ${id}\`, and submit that. For the same packages and data, add the line \`rerun: ${id}\`.`,
       },
     )
 }

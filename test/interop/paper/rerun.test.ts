@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { Experiment } from '../../../contract/index.ts'
 import type { KernelBuild } from '../../../contract/kernels/kernel.ts'
+import { password } from '../../cluster/lab.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
 import { PackageIndex } from '../projects/package-index.ts'
 import { builtBy, Project, pyproject } from '../projects/project.ts'
@@ -131,6 +132,25 @@ describe("a paper's result", { ...allOf(needs.engine, commands('git')), timeout:
     await publish(3)
     await deleteBuilds()
     expect(await resultOf(['experiment', 'rerun', 'locked', '--wait'])).toBe('result 2.5')
+  })
+
+  it('has the same digits for a colleague, once she can read its project and its dataset', async () => {
+    await hosts.cli(['user', 'create', 'mia', '--password-stdin'], password)
+    const env = { SUBMARINE_CONFIG: path.join(hosts.directory, 'mia.json') }
+    const ca = path.join(hosts.directory, 'gpu-1/agent/tls/ca.pem')
+    const address = `${hosts.machine('gpu-1').host.address}:7460`
+    await runCli(['login', address, '--ca', ca, '--user', 'mia', '--password-stdin'], {
+      env,
+      input: password,
+    })
+    const refusal = async () => (await runCli(['experiment', 'rerun', paper.id], { env })).stderr
+    expect(await refusal()).toContain('not found')
+    await cli(['project', 'set', 'paper'])
+    await cli(['project', 'share', 'paper', '--with', 'user:mia'])
+    expect(await refusal()).toContain('admin/samples')
+    await cli(['dataset', 'share', 'samples', '--with', 'user:mia'])
+    await deleteBuilds()
+    expect(await rerun(env)).toBe(paper.result)
   })
 
   // This removes a package for good, so it comes last.
