@@ -240,7 +240,7 @@ describe('the console', needs.chromium, () => {
     const { page } = await at(`/experiments/${id}?tab=spec`)
     await page.getByText('Git commit c0ffee').waitFor()
     await page.getByText('+lr = 2').waitFor()
-    await page.getByRole('link', { name: '.submarine' }).click()
+    await page.getByRole('link', { name: '.submarine', exact: true }).click()
     await page.getByRole('link', { name: 'git.diff', exact: true }).click()
     await expect.poll(() => page.getByText('+lr = 2').count(), soon).toBe(2)
     await new ExperimentPage(page).editAndRunAgain()
