@@ -3,7 +3,7 @@
 from typing import Any
 
 import indexes
-from build_plan import is_repeat, locked_pins, work, write
+from build_plan import is_repeat, locked_pins, prefix, work, write
 from installers import WITHOUT_DATE, Pip, uv_pip
 from site_packages import normalize
 from tool_output import say
@@ -26,7 +26,7 @@ def restore(build: Any) -> None:
         if isinstance(build.installer, Pip):
             Pip(args).install()
         else:
-            uv_pip(args + indexes.pip_options(), **WITHOUT_DATE)
+            uv_pip(args + indexes.pip_options(), prefix, False, **WITHOUT_DATE)
     is_local = lambda name: own[name].origin.get("url", "").startswith("file:")
     added = [name for name in own if name not in pins and not is_local(name)]
     if added:
