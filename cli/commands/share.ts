@@ -40,13 +40,22 @@ export function shareOptions(command: Command, offered: readonly Level[]): Comma
 export function sharingChange({ visibility, with: added = [], without = [], level }: ShareOptions) {
   if (!visibility && !added.length && !without.length)
     throw new UsageError('Nothing to change.', 'Use --visibility, --with or --without.')
-  return (before: Sharing): Sharing => ({
-    visibility: visibility ?? before.visibility,
-    shares: [
-      ...before.shares.filter((share) => ![...added, ...without].includes(share.with)),
-      ...added.map((who) => ({ with: who, level })),
-    ],
-  })
+  return (before: Sharing): Sharing => {
+    const current = before.shares.map((share) => share.with)
+    const unknown = without.find((who) => !current.includes(who))
+    if (unknown)
+      throw new UsageError(
+        `Nothing was changed, because ${unknown} has no share.`,
+        `The shares are: ${current.join(', ') || 'none'}.`,
+      )
+    return {
+      visibility: visibility ?? before.visibility,
+      shares: [
+        ...before.shares.filter((share) => ![...added, ...without].includes(share.with)),
+        ...added.map((who) => ({ with: who, level })),
+      ],
+    }
+  }
 }
 
 export function shareVerb(experiment: Command, tool: Tool): void {

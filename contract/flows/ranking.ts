@@ -30,12 +30,15 @@ export function rankTrials<T extends Trial>(
   const settings = Map.groupBy(trials, (trial, at) =>
     repeat_over ? JSON.stringify(names.map((name) => trial.parameters?.[name])) : at,
   )
-  const seeds = repeat_over ? new Set(trials.map((one) => one.parameters?.[repeat_over])).size : 1
-  // A search can draw one setting twice, which must not put it first.
-  const countOf = (summary: OverSeeds | undefined) => Math.min(seeds, summary?.count ?? 0)
+  // A search can draw one setting twice, which gives it no further seeds.
+  const resultsOf = (all: readonly T[]) =>
+    Array.from(Map.groupBy(all, (trial) => trial.parameters?.[repeat_over ?? '']).values()).flatMap(
+      (same) => summaryOf(same.flatMap((trial) => resultOf(trial) ?? []))?.mean ?? [],
+    )
+  const countOf = (summary: OverSeeds | undefined) => summary?.count ?? 0
   return Array.from(settings.values(), (all) => ({
     all: all.toSorted((a, b) => costOf(resultOf(a)) - costOf(resultOf(b))),
-    summary: summaryOf(all.flatMap((trial) => resultOf(trial) ?? [])),
+    summary: summaryOf(resultsOf(all)),
   }))
     .sort(
       (a, b) => countOf(b.summary) - countOf(a.summary) || costOf(a.summary?.mean) - costOf(b.summary?.mean),

@@ -8,6 +8,8 @@ export interface FileVersion {
   readonly mode: number
   /** Undefined if the file is too large to read. */
   readonly content: Uint8Array | undefined
+  /** The content is then the target. */
+  readonly isSymlink?: boolean
 }
 
 /** Comparing takes quadratic time in the number of changed lines. */
@@ -23,7 +25,8 @@ function textOf(file: FileVersion | undefined): string | undefined {
   }
 }
 
-const gitMode = (file?: FileVersion) => file && (file.mode & 0o100 ? '100755' : '100644')
+const gitMode = (file?: FileVersion) =>
+  file && (file.isSymlink ? '120000' : file.mode & 0o100 ? '100755' : '100644')
 
 /** `before` is undefined for a new file, and `after` for a deleted one. A file without a patch gets a comment, which `git apply` skips. */
 export function filePatch(path: string, before?: FileVersion, after?: FileVersion): string {

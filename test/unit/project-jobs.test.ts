@@ -117,7 +117,7 @@ describe('sharing a project', () => {
       expect(allowed, action).toBe(action === 'log:read')
     }
     expect(await refused(ben, `experiment retry ${id}`)).toContain('only ana or an admin')
-    expect(await refused(ben, `experiment rerun ${id}`)).toContain('ana/key')
+    expect(await refused(ben, `experiment rerun ${id}`)).toContain('with your secrets')
   })
 
   it("lets no other user open or reopen the owner's jobs", async () => {
@@ -285,6 +285,13 @@ describe('handing over a project', () => {
     expect(await offer(all.ana, 'default --offer-to ben')).toContain('--jobs')
     expect(await offer(all.ana, 'ours --offer-to ben')).toContain('ben is not a member')
     expect(await offer(all.ana, 'paper --offer-to nobody')).toContain('nobody')
+  })
+
+  it('refuses to end a share that does not exist', async () => {
+    await ok(all.ana, 'project share paper --with user:ben')
+    expect(await refused(all.ana, 'project share paper --without user:bne')).toContain(
+      'The shares are: user:ben',
+    )
   })
 
   it.for([

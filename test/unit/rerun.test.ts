@@ -244,6 +244,19 @@ describe('the image and data of a rerun', () => {
   })
 })
 
+it.for([
+  [{ secrets: ['key'] }, 'secrets'],
+  [{ home: true }, 'home'],
+  [{ call_endpoints: true }, 'endpoints'],
+] as const)("gives a colleague's code nothing of the caller's: %j", async ([fields, what]) => {
+  for (const user of [ana, ben])
+    await user.call('secrets.put', { params: { secret: 'key' }, body: { value: 'a value' } })
+  const job = complete(await submit(fields))
+  share(job, 'run')
+  await expect(rerun(job, {}, ben)).rejects.toThrow(`the code of ana with your ${what}.`)
+  expect((await rerun(job)).owner).toBe('ana')
+})
+
 describe('the code of a job', () => {
   const git = { commit: 'c'.repeat(40), dirty: true }
   const untracked = { 'loss.py': 'def loss(): ...\n', 'table.bin': '\0' }

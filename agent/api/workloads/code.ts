@@ -79,10 +79,13 @@ async function* changesIn(view: TreeView): AsyncGenerator<Buffer> {
   const pause = timeSlices()
   let budget: number = patchLimits.totalBytes
   for (const path of untrackedIn(await read(gitRecordPath, maxRecordBytes))) {
-    const content = await read(path, Math.min(budget, patchLimits.fileBytes))
+    const { type, mode = 0, target = '' } = (await view.entryAt(path)) ?? {}
+    const isSymlink = type === 'symlink'
+    const content = isSymlink
+      ? Buffer.from(target)
+      : await read(path, Math.min(budget, patchLimits.fileBytes))
     budget -= content?.length ?? 0
-    const mode = (await view.find(path))?.mode ?? 0
-    yield Buffer.from(filePatch(path, undefined, { mode, content }))
+    yield Buffer.from(filePatch(path, undefined, { mode, content, isSymlink }))
     await pause()
   }
 }

@@ -262,6 +262,13 @@ describe('sweeps', () => {
       expect((await get('job')).progress?.value).toBe(2.5)
     })
 
+    it('counts each seed once if a setting is drawn twice', async () => {
+      await sweep({ parameters: { x: 'choice:a', seed: 'int:1:2' }, repeat_over: 'seed', trials: 4 }, command)
+      for (const [trial, loss] of [1, 3, 1, 3].entries()) await complete(String(trial), { loss })
+      await reaches('Succeeded')
+      expect((await children())[0]?.over_seeds).toEqual({ count: 2, mean: 2, std: Math.SQRT2 })
+    })
+
     it("tells Optuna's sampler the mean of each setting", async () => {
       await sweep({ ...seeds, algorithm: 'tpe', repeat_over: 'seed', trials: 6, parallel: 1 }, command)
       await eventually(children).toMatchObject([{ name: 'sampler' }])

@@ -227,6 +227,16 @@ it("takes PPO's n_steps for a setting, and total_timesteps for the length", asyn
   expect(await results()).toEqual(['2 continued', '3 changed'])
 })
 
+it('counts the seeds that a retried loop has repeated', async () => {
+  await submit()
+  await train([1], { params: { seed: '1' } })
+  await train([0], { params: { seed: '2' }, status: 'FAILED' })
+  await retry()
+  for (const seed of [1, 2, 3]) await train([seed], { params: { seed: String(seed) } })
+  await flush()
+  expect(await groups('run_name')).toMatchObject([{ finished: 4, unfinished: 1, unsure: 1 }])
+})
+
 describe('groups', () => {
   beforeEach(async () => {
     const actor = ana

@@ -46,6 +46,11 @@ export class TreeView {
     return entry && { ...entry, path }
   }
 
+  /** Returns the entry with exactly this path in the tree, which may be a symlink. */
+  entryAt(path: string): Promise<TreeEntry | undefined> {
+    return this.#reader.get(path)
+  }
+
   /** Yields what is inside a directory ("" is the top level), or the file at that path. Parents come first. */
   async *list(
     path: string,

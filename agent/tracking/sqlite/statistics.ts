@@ -31,8 +31,9 @@ export function groupStatistics(db: Connection, search: Search, columns: readonl
     ([text, members]): RunGroup => {
       const finished = members.filter(({ status }) => status === 'FINISHED')
       const averaged = new Set(finished.map(({ n }) => n))
+      const repeated = repeatedSeeds(db, [...averaged])
       const isUnsure = (n: number) =>
-        links.get(n)?.relation === 'unsure' && averaged.has(links.get(n)?.n ?? 0)
+        repeated.has(n) || (links.get(n)?.relation === 'unsure' && averaged.has(links.get(n)?.n ?? 0))
       return {
         values: JSON.parse(text) as RunGroup['values'],
         finished: finished.length,
@@ -51,6 +52,19 @@ export function groupStatistics(db: Connection, search: Search, columns: readonl
     (a, b) => a.values.map((value, at) => compare(value, b.values[at] ?? null)).find(Boolean) ?? 0,
   )
 }
+
+/** Returns the runs that have the seed or fold, and all other parameters, of an earlier one. A rerun does. */
+const repeatedSeeds = (db: Connection, runs: readonly number[]): Set<number> =>
+  new Set(
+    db.column<number>(
+      `SELECT run FROM (SELECT run, row_number() OVER (PARTITION BY params ORDER BY run) AS place FROM (
+         SELECT run, group_concat(own.key || '=' || own.value, char(10) ORDER BY own.key) AS params
+         FROM json_each(?) AS given CROSS JOIN fields AS own ON run = given.value AND own.kind = 'param'
+         GROUP BY run HAVING max(own.key LIKE '%seed' OR own.key LIKE '%fold')))
+       WHERE place > 1`,
+      JSON.stringify(runs),
+    ),
+  )
 
 /** Numbers sort as numbers, and a missing value comes last. */
 const compare = (a: string | null, b: string | null) =>

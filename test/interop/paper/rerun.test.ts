@@ -82,6 +82,7 @@ describe("a paper's result", { ...allOf(needs.engine, commands('git')), timeout:
     code = await Project.create(hosts.directory, { 'requirements.txt': 'optimizer\n', 'train.py': train })
     await code.shell('git init -q; git add .; git -c user.name=Ana -c user.email=a@b commit -qm work')
     await code.write({ 'loss.py': 'value = 3\n' })
+    await code.shell('ln -s train.py main.py')
     await publish(1)
     const result = await run('paper')
     paper = { id: (await hosts.json<Experiment>('experiment', 'get', 'paper')).id, result }
@@ -114,7 +115,7 @@ describe("a paper's result", { ...allOf(needs.engine, commands('git')), timeout:
     expect(await readFile(path.join(to, 'loss.py'), 'utf8')).toBe('value = 3\n')
     expect(await readFile(path.join(to, '.submarine/kernel.lock.yml'), 'utf8')).toContain('optimizer==1.0')
     await code.write({ '.git/patch': await cli(['experiment', 'diff', paper.id]) })
-    await code.shell('rm loss.py; git apply .git/patch')
+    await code.shell('rm loss.py main.py; git apply .git/patch; [ $(readlink main.py) = train.py ]')
     expect(await readFile(path.join(code.directory, 'loss.py'), 'utf8')).toBe('value = 3\n')
   })
 

@@ -1,4 +1,5 @@
 import type { Rerun } from '../../../../contract/api/routes/resume.ts'
+import { storageUrls } from '../../../../contract/data/url.ts'
 import { type Document, isDocument, merge } from '../../../../contract/flows/document.ts'
 import { type Actor, isFinal, ProblemError, type WorkloadSpec } from '../../../../contract/index.ts'
 import { checkNotHandedOver, notOwnExperiment } from '../../../../contract/workload/own-name.ts'
@@ -6,6 +7,7 @@ import { rerunInput } from '../../../../contract/workload/spec-to-input.ts'
 import type { Cluster } from '../../../cluster-interface/cluster.ts'
 import type { TaskRow, WorkloadRow } from '../../../state/state.ts'
 import { documentToRepeat } from '../../../state/workloads/flows.ts'
+import { userOf } from '../../access/actors.ts'
 import { authorize, findExperiment, isOthersName, tasksOf } from '../../access/authorize.ts'
 import { withOverrides } from '../resume/continuation.ts'
 import { checkRerunLevel } from './earlier-job.ts'
@@ -33,7 +35,29 @@ export async function rerunDocument(
     ? { ...documentToRepeat(row.flow, row.awaits_jobs), rerun: row.id }
     : rerunInput({ id: row.id, spec, tasks })
   checkUnambiguous(row, base, given)
+  checkNoAccessGiven(row, userOf(actor), base)
   return row.flow ? merge(base, given) : withOverrides(base, withGpuNeeds(given, base), row)
+}
+
+/** The names in another user's job would mean the caller's own secrets and files. */
+function checkNoAccessGiven(row: WorkloadRow, user: string, base: Document): void {
+  const used = row.owner === user ? undefined : accessIn(base)
+  if (used)
+    throw new ProblemError('conflict', `${row.id} would run the code of ${row.owner} with your ${used}.`, {
+      hint: `Review the output of \`submarine experiment spec ${row.id}\`, add the line \`rerun: ${row.id}\`, and submit it.`,
+    })
+}
+
+const accessFields = ['secret', 'secrets', 'volumes', 'home', 'storages', 'call_endpoints']
+
+function accessIn(value: unknown): string | undefined {
+  if (typeof value === 'string') return value.match(storageUrls) ? 'storages' : undefined
+  for (const [key, inner] of Object.entries(typeof value === 'object' ? (value ?? {}) : {})) {
+    const isSet = accessFields.includes(key) && [inner].flat().some(Boolean)
+    const found = isSet ? key.replace('call_', '') : accessIn(inner)
+    if (found) return found
+  }
+  return undefined
 }
 
 /** Steps and roles have their own values, so one value for all would be a guess. */

@@ -80,6 +80,7 @@ export class EventCollector {
     await this.#scan(timeLimited(signal, timing.keepPatience)).catch((err: unknown) =>
       log.debug({ err }, 'failed to look for event files'),
     )
+    for (const csv of this.#files.csvLogs.values()) csv.isComplete = this.#attempt.record.exit?.exitCode === 0
     const limited = timeLimited(signal, timing.keepPatience)
     await this.#persist('scalars', () => this.#readAll(limited), limited)
     const brief = timeLimited(limited, timing.keepPatience / 5)

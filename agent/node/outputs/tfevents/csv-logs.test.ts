@@ -5,8 +5,8 @@ import { expect, it } from 'vitest'
 import { writeBaseline } from '../../attempt/baseline.ts'
 import { collectorRig } from '../../testing/event-files.ts'
 
-async function rig(resume?: string) {
-  const { folder, collector, points, log } = await collectorRig({}, undefined, resume)
+async function rig(resume?: string, record = {}) {
+  const { folder, collector, points, log } = await collectorRig(record, undefined, resume)
   const signal = new AbortController().signal
   let age = 100
   const write = async (name: string, text: string, put = writeFile) => {
@@ -52,6 +52,12 @@ it('follows a header that is written again (keras#4426, DeepLabCut#3179), and a 
   expect(await read()).toEqual(['loss 0 5', 'acc 1 0.5'])
   await write('metrics.csv', 'loss,step\r\n4,2\r\n3,3\r\n2,4\r\n1,5\r\n0,6\r\n')
   expect(await read()).toEqual(['loss 2 4', 'loss 3 3', 'loss 4 2', 'loss 5 1', 'loss 6 0'])
+})
+
+it('reads a last line without an end if the script has succeeded', async () => {
+  const { write, read } = await rig(undefined, { exit: { exitCode: 0 } })
+  await write('log.csv', 'epoch,loss\n0,3\n1,2')
+  expect(await read()).toEqual(['loss 0 3', 'loss 1 2'])
 })
 
 it('reads a log that is longer than one window', async () => {

@@ -49,6 +49,8 @@ function headerOf(name: string, line: Buffer): Header | undefined {
 export class CsvLog {
   /** Set when the first line has shown that this is another kind of file. */
   isOther = false
+  /** Set when the script has succeeded. Until then, a last line without an end may be cut. */
+  isComplete = false
   readonly #name: string
   #header: Header | undefined
   #offset = 0
@@ -67,10 +69,11 @@ export class CsvLog {
     const before = await readWindow(file, this.#offset - this.#tail.length, this.#tail.length)
     const offset = before.equals(this.#tail) ? this.#offset : 0
     const window = await readWindow(file, offset)
-    const lines = window.subarray(0, window.lastIndexOf('\n') + 1)
+    const isLast = this.isComplete && window.length < windowBytes
+    const lines = isLast ? window : window.subarray(0, window.lastIndexOf('\n') + 1)
     this.isOther = !lines.length && window.length === windowBytes
     if (!lines.length) return false
-    const start = offset ? 0 : lines.indexOf('\n') + 1
+    const start = offset ? 0 : lines.indexOf('\n') + 1 || lines.length
     if (!offset) this.#header = headerOf(this.#name, lines.subarray(0, start))
     this.isOther = !this.#header
     if (!this.#header) return false
