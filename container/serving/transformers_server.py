@@ -40,6 +40,7 @@ def load(options):
         return chat_server(model, options)
     from transformers_runtime.http_server import Server
 
+    model.limit_memory()
     if options.task in ("embedding", "reranking"):
         from transformers_runtime.embeddings import Embeddings, Reranking
 

@@ -25,10 +25,13 @@ try:
 except (ImportError, AttributeError):
     raise Refusal("Language models need the server of Transformers 5.27. Add --with 'transformers[serving]==5.27.1'.")
 
-from . import checks
+from . import batching, checks
 from .chat_requests import check_content, check_fields
 from .http_server import error_body, exit_if_gpu_failed, model_list
 from .reasoning import reasoning_template
+
+# The engine's process has no setting for its runner. It imports this module with its copy of the loader.
+model_manager.GenerateRunner = batching.Runner
 
 
 class Loader(model_manager.ModelLoader):
@@ -54,6 +57,7 @@ class Loader(model_manager.ModelLoader):
         return processor
 
     def _load_model(self, model_id, **_):
+        self.model.limit_memory()
         has_images = not isinstance(self.load_processor(model_id), transformers.PreTrainedTokenizerBase)
         return self.model.load(*(["ForImageTextToText", "ForMultimodalLM"] if has_images else []), "ForCausalLM")
 

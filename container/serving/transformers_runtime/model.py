@@ -24,9 +24,7 @@ class Model:
     def __init__(self, options: Namespace) -> None:
         if options.gpus and not torch.cuda.is_available():
             raise Refusal(f"PyTorch {torch.__version__} cannot use this GPU. Use an --environment with a build for it.")
-        if options.gpu_fraction:
-            for index in range(options.gpus):
-                torch.cuda.set_per_process_memory_fraction(options.gpu_fraction, index)
+        self.gpu_fraction = options.gpu_fraction
         # With a device map, the weights never fill host memory. It needs Accelerate.
         is_mapped = options.gpus > 1 or (options.gpus and transformers.utils.is_accelerate_available())
         self.device_map = {"device_map": "auto" if options.gpus > 1 else "cuda:0"} if is_mapped else {}
@@ -42,6 +40,11 @@ class Model:
         # Transformers 5 renamed this argument, and made "auto" its default.
         name = "torch_dtype" if transformers.__version__.startswith("4.") else "dtype"
         self.dtype = {} if options.dtype == "auto" else {name: getattr(torch, options.dtype)}
+
+    def limit_memory(self) -> None:
+        """Opens the GPUs, so only the process that loads the weights may call it."""
+        for index in range(self.gpus if self.gpu_fraction else 0):
+            torch.cuda.set_per_process_memory_fraction(self.gpu_fraction, index)
 
     def config(self) -> Any:
         return transformers.AutoConfig.from_pretrained(self.path, **self.trust)

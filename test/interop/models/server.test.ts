@@ -109,6 +109,22 @@ describe('the Transformers server', { ...requirements, timeout: 300_000 }, () =>
       expect((await server.send(request, route)).status).toBe(404)
   })
 
+  it('batches the requests that it can, and answers all of them like generate()', async () => {
+    const same = { equalsGenerate: true, samples: true, followsSeed: true }
+    const batched = { ...same, isBatched: true }
+    const alone = { ...same, isBatched: false }
+    expect(await runScript(python, cwd, 'batching.py')).toEqual({
+      llama: batched,
+      'equal scores': batched,
+      'sliding window': batched,
+      gpt2: batched,
+      lora: batched,
+      penalty: alone,
+      bloom: alone,
+      hybrid: alone,
+    })
+  })
+
   it('reads no path or URL in a message to a model for images', async () => {
     const server = await start('chat', '/v1/chat/completions')
     const messagesWith = (part: object) => [{ role: 'user', content: [part] }]
