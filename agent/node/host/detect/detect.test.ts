@@ -174,6 +174,26 @@ describe('live resource usage', () => {
     expect(reader.read().gpus).toMatchObject([{ utilization_percent: 80 }])
     await reader.settled()
   })
+  test.each([
+    [100, 3000],
+    [2000, 10_000],
+    [60_000, 15_000],
+  ])('after a GPU reading of %d ms, the next one waits %d ms', async (readingMs, pauseMs) => {
+    vi.useFakeTimers({ toFake: ['performance'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const state = { gpus: [{ uuid: 'a' }], usage: new Map(), warnings: [] } as unknown as GpuState
+    const read = vi.fn(async () => (vi.advanceTimersByTime(readingMs), state))
+    const space = { free: () => 1, total: () => 9, low: () => false }
+    const reader = new UsageReader({ gpus: { state, read }, space })
+    const readings: number[] = []
+    for (const ms of [0, pauseMs - 1, 1]) {
+      vi.advanceTimersByTime(ms)
+      reader.read()
+      await reader.settled()
+      readings.push(read.mock.calls.length)
+    }
+    expect(readings).toEqual([1, 1, 2])
+  })
 })
 
 describe('the node inventory report', () => {

@@ -164,6 +164,20 @@ describe('GPU health', () => {
     expect([...kernel.faults().keys()]).toEqual(['0000:00:00'])
     kernel.close()
   })
+  test.each([
+    [[94], 'gpu_repair_pending'],
+    [[48, 63, 94], 'gpu_repair_pending'],
+    [[48], 'gpu_failed'],
+    [[48, 94, 95], 'gpu_failed'],
+    [[79, 94, 48], 'gpu_failed'],
+  ])('judges a GPU with a pending repair and the Xids %j as %s', async (xids, code) => {
+    const log = path.join(directory, 'kmsg')
+    await writeFile(log, xids.map((xid) => `6,1,2,-;NVRM: Xid (PCI:0000:00:00): ${xid}, pid=1\n`).join(''))
+    const kernel = new KernelLog(log)
+    const gpus = watch([found(reading('a', 0, { fault: because('gpu_repair_pending', '') }))], { kernel })
+    expect(faults(await gpus.read())).toEqual([code])
+    kernel.close()
+  })
   test('ignores GPU faults and resets that a task has forged in the name of a file', async () => {
     const log = path.join(directory, 'kmsg')
     const forged = ['NVRM: Xid (PCI:0000:01:00): 79', 'NVRM: loading NVIDIA', 'submarine: reset 0000:00:00']

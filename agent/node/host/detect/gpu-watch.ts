@@ -3,6 +3,7 @@ import type { Gpu, GpuProcess, StoredReason } from '../../../../contract/index.t
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { Message } from '../../../../contract/messages/catalog.ts'
 import type { Vendor } from './gpus.ts'
+import { worstOf } from './nvidia-health.ts'
 import type { AttachedGpu } from './pci.ts'
 import { busKey, type Found, type GpuReading, type GpuUsage, type RawProcess } from './reading.ts'
 
@@ -186,10 +187,10 @@ export function isGpu(given: string, gpu: Gpu): boolean {
   return given === String(gpu.index) || given === gpu.mig?.parent
 }
 
-/** Adds a fault to a device that has none. */
+/** Adds a fault to a device, unless it has one that is as serious. */
 function withFault(reading: GpuReading, added: StoredReason | undefined): GpuReading {
   const { gpu, usage } = reading
-  const fault = gpu.fault ?? added
+  const fault = worstOf(gpu.fault ?? undefined, added)
   return fault ? { ...reading, gpu: { ...gpu, fault }, usage: { ...usage, fault } } : reading
 }
 

@@ -119,6 +119,12 @@ describe('nvidia-smi', () => {
     ])
   })
 
+  test('reads the versions under the names of driver 610', async () => {
+    const versions = '<kmd_version>610.43.02</kmd_version><cuda_umd_version>13.3</cuda_umd_version>'
+    const xml = (await fixture('h100.xml')).replace(/<driver_version>.*<\/cuda_version>/s, versions)
+    expect(parseNvidia(xml).readings[0]?.gpu).toMatchObject({ driver: '610.43.02', cuda: '13.3' })
+  })
+
   test('throws on unexpected nvidia-smi output', () => {
     expect(() => parseNvidia('NVIDIA-SMI has failed')).toThrow('unexpected output')
     expect(() => parseNvidia('<html><body/></html>')).toThrow('unexpected output')
@@ -144,6 +150,22 @@ describe('GPU faults', () => {
     expect(await codes('k80')).toEqual(['well', 'gpu_memory_errors'])
     expect(await codes('rtx-3080')).toEqual(['well'])
   })
+  test.each([
+    ['<dram_uncorrectable>1</dram_uncorrectable>', 'None', false],
+    ['<dram_uncorrectable>1</dram_uncorrectable>', 'Drain and Reset', false],
+    ['<dram_uncorrectable>1</dram_uncorrectable>', 'Reset', true],
+    ['<sram_uncorrectable_parity>1</sram_uncorrectable_parity>', 'Drain and Reset', true],
+  ])(
+    'withholds all MIG slices after %s and the action %s, and ends their tasks: %s',
+    async (count, action, ends) => {
+      const added = `<gpu_recovery_action>${action}</gpu_recovery_action><ecc_errors><volatile>${count}</volatile></ecc_errors>`
+      const xml = (await fixture('a100-mig.xml'))
+        .replace(/<ecc_errors>.*<\/ecc_errors>/s, '')
+        .replace('</gpu>', `${added}</gpu>`)
+      const { readings } = parseNvidia(xml, await fixture('a100-mig.txt'))
+      expect(readings.map(({ gpu }) => gpu.fault && endsTasks(gpu.fault))).toEqual([ends, ends, ends])
+    },
+  )
   test('distinguishes GPU faults that end running tasks from those that only block new ones', () => {
     const ends = (code: string) => endsTasks(because(code, ''))
     expect(['gpu_lost', 'gpu_needs_reset', 'gpu_memory_errors', 'gpu_failed'].every(ends)).toBe(true)

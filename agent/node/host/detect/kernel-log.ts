@@ -16,13 +16,18 @@ const wasReset = new RegExp(
   'i',
 )
 
+/** If the driver has contained a memory error, it ends only the processes that the error has hit. */
+const memoryXid = 48
+const containedXid = 94
+
 /**
  * Reads the Xid errors that the NVIDIA driver has written to the kernel log since it was loaded. Older versions of
  * nvidia-smi do not report them.
  */
 export class KernelLog {
   readonly #messages: KernelMessages
-  readonly #faults = new Map<string, StoredReason>()
+  /** The relevant Xids of each GPU since its last reset, by bus key. */
+  readonly #xids = new Map<string, Set<number>>()
 
   constructor(path?: string) {
     this.#messages = new KernelMessages(path)
@@ -31,7 +36,15 @@ export class KernelLog {
   /** Faults by bus key, with everything written so far. Empty where the log may not be read. */
   faults(): ReadonlyMap<string, StoredReason> {
     for (const line of this.#messages.newLines()) this.#take(line)
-    return this.#faults
+    return new Map(
+      [...this.#xids].flatMap(([bus, xids]) => {
+        const fatal = [...xids].filter((xid) => xid in fatalXids)
+        const ending = fatal.findLast((xid) => xid !== memoryXid || !xids.has(containedXid))
+        const xid = ending ?? fatal[0]
+        const code = ending ? 'gpu_failed' : 'gpu_repair_pending'
+        return xid ? [[bus, { code, text: message('gpu.xid', { xid, bus }) }] as const] : []
+      }),
+    )
   }
 
   close(): void {
@@ -40,14 +53,13 @@ export class KernelLog {
 
   #take(line: string): void {
     // A driver loaded anew starts with healthy devices.
-    if (line.startsWith('NVRM: loading NVIDIA')) return this.#faults.clear()
+    if (line.startsWith('NVRM: loading NVIDIA')) return this.#xids.clear()
     const reset = wasReset.exec(line)?.slice(1).find(Boolean)
-    if (reset) return void this.#faults.delete(busKey(reset))
+    if (reset) return void this.#xids.delete(busKey(reset))
     const match = /^NVRM: Xid \(PCI:([0-9a-f:.]+)\): (\d+)/i.exec(line)
     const xid = Number(match?.[2])
-    if (!match?.[1] || !(xid in fatalXids)) return
+    if (!match?.[1] || !(xid in fatalXids || xid === containedXid)) return
     const bus = busKey(match[1])
-    const text = message('gpu.xid', { xid, bus })
-    this.#faults.set(bus, { code: 'gpu_failed', text })
+    this.#xids.set(bus, (this.#xids.get(bus) ?? new Set<number>()).add(xid))
   }
 }

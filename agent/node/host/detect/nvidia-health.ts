@@ -7,13 +7,20 @@ import { child, type Element, number, text } from './nvidia-xml.ts'
 export function faultOf(gpu: Element): StoredReason | undefined {
   if (/\(nvgpu\)|\bThor\b/.test(text(gpu['product_name']) ?? ''))
     return fault('gpu_unsupported', message('gpu.jetson'))
-  return needsReset(gpu) ?? brokenMemory(gpu) ?? memoryErrors(gpu) ?? waitsForRepair(gpu)
+  return worstOf(needsReset(gpu), brokenMemory(gpu), memoryErrors(gpu), waitsForRepair(gpu))
+}
+
+/** Returns the first fault that ends tasks, or else the first one. */
+export function worstOf(...faults: (StoredReason | undefined)[]): StoredReason | undefined {
+  return faults.find((one) => one && endsTasks(one)) ?? faults.find(Boolean)
 }
 
 /** Drivers since version 565 report a recovery action. Older ones only report whether a reset is required. */
 function needsReset(gpu: Element): StoredReason | undefined {
   const action = text(gpu['gpu_recovery_action'])
   const old = text(child(gpu, 'gpu_reset_status')?.['reset_required'])
+  // The driver asks for the reset only after the running work has finished.
+  if (action === 'Drain and Reset') return fault('gpu_repair_pending', message('gpu.recovery', { action }))
   if (action !== undefined && action !== 'None')
     return fault('gpu_needs_reset', message('gpu.recovery', { action }))
   if (old === 'Yes') return fault('gpu_needs_reset', message('gpu.needs_reset'))
@@ -28,7 +35,11 @@ function brokenMemory(gpu: Element): StoredReason | undefined {
   return fault('gpu_memory_broken', message('gpu.memory_broken'))
 }
 
-/** Counted since the driver was loaded or the device was reset. */
+/**
+ * Counted since the driver was loaded or the device was reset. The GPUs that support MIG contain an error in their DRAM: the
+ * driver ends only the processes that it has hit, and otherwise reports Xid 95 and requires a reset.
+ * Source: https://docs.nvidia.com/deploy/a100-gpu-mem-error-mgmt/
+ */
 function memoryErrors(gpu: Element): StoredReason | undefined {
   const now = child(child(gpu, 'ecc_errors'), 'volatile')
   const older = child(now, 'double_bit')
@@ -41,7 +52,9 @@ function memoryErrors(gpu: Element): StoredReason | undefined {
   ]
   const errors = counts.reduce<number>((sum, count) => sum + (number(count) ?? 0), 0)
   if (!errors) return undefined
-  return fault('gpu_memory_errors', message('gpu.ecc', { errors }))
+  const supportsMig = text(child(gpu, 'mig_mode')?.['current_mig']) !== undefined
+  const isContained = supportsMig && errors === number(now?.['dram_uncorrectable'])
+  return fault(isContained ? 'gpu_repair_pending' : 'gpu_memory_errors', message('gpu.ecc', { errors }))
 }
 
 function waitsForRepair(gpu: Element): StoredReason | undefined {

@@ -50,8 +50,9 @@ function readingOf(gpu: Element, index: number, log: Element): GpuReading | unde
   const memory = child(gpu, 'fb_memory_usage')
   const total = bytes(memory?.['total'])
   if (!uuid || isError(uuid) || isError(memory?.['total'])) return undefined
-  const driver = text(log['driver_version'])
-  const cuda = text(log['cuda_version'])
+  // Driver 610 has renamed both.
+  const driver = text(log['kmd_version']) ?? text(log['driver_version'])
+  const cuda = text(log['cuda_umd_version']) ?? text(log['cuda_version'])
   const bus = busOf(gpu)
   const fault = faultOf(gpu)
   const minor = number(gpu['minor_number'])

@@ -68,13 +68,18 @@ export class UsageReader {
     await this.#reading
   }
 
-  /** Rate-limited, because reading eight GPUs takes half a second of CPU time. */
+  /**
+   * A reading takes CPU time, and locks of the driver that tasks also need. It takes seconds with many GPUs, or without
+   * persistence mode, so a slow one is followed by a longer pause.
+   */
   #refreshGpus(): void {
     const { gpus } = this.#options
     if (this.#reading || performance.now() < this.#nextReading) return
+    const began = performance.now()
     this.#reading = gpus.read().finally(() => {
+      const now = performance.now()
       this.#reading = undefined
-      this.#nextReading = performance.now() + 3_000
+      this.#nextReading = now + Math.min(Math.max(3_000, 5 * (now - began)), 15_000)
     })
   }
 }
