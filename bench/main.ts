@@ -8,6 +8,7 @@ import { compareAllReduce, distributedGoals } from './distributed/compare.ts'
 import { compareEmbeddings, embeddingGoals } from './embeddings.ts'
 import { compareEnvironments, environmentGoals } from './environments.ts'
 import { compareFiles, filesGoals, largeFiles } from './files.ts'
+import { compareGpu, gpuGoals } from './gpu.ts'
 import { images, imagesGoals } from './images.ts'
 import { compareLargeFiles, largeFilesGoals } from './large-files/compare.ts'
 import { largeMirrorFile, mirrorGoals } from './mirror.ts'
@@ -46,6 +47,10 @@ const usage = `Usage: npm run bench -- NAME [options]
   models [--quick] [--json FILE] [--only embeddings|mirror]
       Compare embeddings through the gateway with sentence-transformers, and carry a 2 GB file through the mirror
       (same requirements)
+  gpu [--from FILE] [--json FILE]
+      Compare training, polling, torch.compile and chat with docker run on a real GPU (same requirements as test:gpu).
+      Without a GPU, the last two run on CPUs.
+      --from reports the gpu-bench.json that "run.sh bench" has written on another server
   notebooks [--quick] [--json FILE]
       Compare a session with a bare JupyterLab container, and starts with and without packages (same requirements)
   environments --vs uv [--quick] [--json FILE]
@@ -88,6 +93,7 @@ async function main(): Promise<number> {
   const { positionals, values } = readArguments(usage, {
     json: { type: 'string' },
     vs: { type: 'string' },
+    from: { type: 'string' },
     only: { type: 'string' },
     quick: { type: 'boolean', default: false },
     large: { type: 'boolean', default: false },
@@ -144,6 +150,10 @@ async function main(): Promise<number> {
     for (const [name, measure] of Object.entries({ embeddings: compareEmbeddings, mirror: largeMirrorFile }))
       if (name.includes(values.only ?? '')) rows.push(...(await measure({ quick: values.quick })))
     await report(rows, values.json, 'peer', { ...embeddingGoals, ...mirrorGoals })
+    return 0
+  }
+  if (positionals[0] === 'gpu') {
+    await report(await compareGpu(values.from), values.json, 'peer', gpuGoals)
     return 0
   }
   if (positionals[0] === 'notebooks') {

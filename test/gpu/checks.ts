@@ -12,13 +12,13 @@ export interface Check {
 
 const MiB = 1024 ** 2
 
-function figure(text: string, name: string): number {
+export function figure(text: string, name: string): number {
   const found = new RegExp(`${name} (\\d[\\d.]*)`).exec(text)?.[1]
   assert.ok(found, `The output has no "${name}": ${text.slice(-600)}`)
   return Number(found)
 }
 
-function succeeded<Job extends { state: string; text: string }>(job: Job): Job {
+export function succeeded<Job extends { state: string; text: string }>(job: Job): Job {
   assert.equal(job.state, 'Succeeded', job.text.slice(-1500))
   return job
 }
@@ -31,6 +31,36 @@ async function partOf(server: Server, fraction: number): Promise<number> {
 async function assertHealthy(server: Server): Promise<void> {
   succeeded(await server.run('--gpu 1', 'python3 hold.py 1 0'))
   assert.equal((await server.node()).inventory?.gpus[0]?.fault, undefined)
+}
+
+let greedyAnswer: string | undefined
+
+/** Serves a small Llama as the endpoint `chat`, with these options. `work` gets the library's greedy answer. */
+export async function whileServing<T>(
+  server: Server,
+  options: string,
+  work: (expected: string) => Promise<T>,
+): Promise<T> {
+  const model = path.join(server.directory, 'llama')
+  greedyAnswer ??= /^answer (.+)/m.exec(
+    (await server.exec(server.python, ['make_model.py', model])).stdout,
+  )?.[1]
+  assert.ok(greedyAnswer, 'Failed to make the model.')
+  try {
+    const line = `--name chat --runtime transformers --task chat --image ${server.image} ${options}`
+    await server.ok('serve', model, ...line.split(' '))
+    return await work(greedyAnswer)
+  } finally {
+    await server.cli('endpoint', 'logs', 'chat')
+    await server.cli('endpoint', 'delete', 'chat', '--yes', '--permanent')
+  }
+}
+
+/** Returns the MiB that all processes have on the GPU. */
+async function usedMemory(server: Server): Promise<number> {
+  const args = ['--id', server.gpu, '--query-compute-apps=used_memory', '--format=csv,noheader,nounits']
+  const sizes = (await server.exec('nvidia-smi', args)).stdout.match(/\d+/g) ?? []
+  return sizes.reduce((sum, size) => sum + Number(size), 0)
 }
 
 export const checks: Readonly<Record<string, Check>> = {
@@ -87,10 +117,33 @@ export const checks: Readonly<Record<string, Check>> = {
 
   compile: {
     async run(server) {
-      const start = async () =>
-        figure(succeeded(await server.run('--gpu 1', 'python3 compiled.py')).text, 'seconds')
-      const first = await start()
-      return `first compiled step after ${first} s, and after ${await start()} s in a second job`
+      const kernels = 'echo kernels $(find $TRITON_CACHE_DIR -name "*.cubin" -newer /tmp/start | wc -l)'
+      const command = `touch /tmp/start; python3 compiled.py && ${kernels}`
+      const start = async () => succeeded(await server.run('--gpu-share 4Gi --cpu 4', command)).text
+      // Two jobs fill the cache at the same time.
+      const [first] = await Promise.all([start(), start()])
+      const second = await start()
+      assert.ok(figure(first, 'kernels') > 0)
+      assert.equal(figure(second, 'kernels'), 0)
+      return `first compiled step after ${figure(first, 'seconds')} s, and after ${figure(second, 'seconds')} s in a later job`
+    },
+  },
+
+  'no-compiler': {
+    async run(server) {
+      const script = 'import torch; torch.compile(lambda x: x.sin() + 1)(torch.ones(9).cuda())'
+      const command = `PATH=/none TRITON_CACHE_DIR=/tmp/empty exec ${server.python} -c '${script}'`
+      assert.match((await server.run('--gpu 1', command)).text, /--apt g\+\+/)
+      return ''
+    },
+  },
+
+  libraries: {
+    async run(server) {
+      const load = 'import ctypes; ctypes.CDLL("libnvcuvid.so.1"); ctypes.CDLL("libnvidia-encode.so.1")'
+      const command = `python3 -c '${load}' && /sbin/ldconfig -p | grep libEGL_nvidia && echo locked $(ulimit -l)`
+      assert.match(succeeded(await server.run('--gpu 1', command)).text, /locked unlimited/)
+      return ''
     },
   },
 
@@ -164,33 +217,21 @@ export const checks: Readonly<Record<string, Check>> = {
   serving: {
     needs: ['transformers', 'fastapi', 'uvicorn', 'openai'],
     async run(server) {
-      const model = path.join(server.directory, 'llama')
-      const made = await server.exec(server.python, ['make_model.py', model])
-      const expected = /^answer (.+)/m.exec(made.stdout)?.[1]
-      assert.ok(expected, made.text)
-      const started = Date.now()
-      const options = ['--name', 'chat', '--runtime', 'transformers', '--gpu', '1', '--image', server.image]
-      try {
-        await server.ok('serve', model, ...options)
-        const ready = (Date.now() - started) / 1000
-        const body = JSON.stringify({ prompt: 'w1 w2 w3', max_tokens: 8, temperature: 0 })
-        const answer = await server.ok(
-          'endpoint',
-          'call',
-          'chat',
-          '--path',
-          '/v1/completions',
-          '--data',
-          body,
-        )
-        assert.ok(answer.includes(expected), `Expected the library's answer "${expected}" in ${answer}`)
-        const [used] = await server.query('memory.used')
-        assert.ok(Number(used) > 300, 'The model is not on the GPU.')
-        return `ready after ${ready.toFixed(0)} s, with ${used} MiB of GPU memory`
-      } finally {
-        await server.cli('endpoint', 'logs', 'chat')
-        await server.cli('endpoint', 'stop', 'chat')
-      }
+      return whileServing(server, '--gpu-share 4Gi', async (expected) => {
+        const ask = (fields: object) => {
+          const body = JSON.stringify({ prompt: 'w1 w2 w3', max_tokens: 8, temperature: 0, ...fields })
+          return server.ok('endpoint', 'call', 'chat', '--path', '/v1/completions', '--data', body)
+        }
+        // A request with a seed runs alone, and one with a temperature makes the batch sample.
+        const [, ...answers] = await Promise.all([{ temperature: 1 }, {}, { seed: 1 }, {}, {}].map(ask))
+        await ask({ temperature: 1 })
+        for (const answer of [...answers, await ask({})])
+          assert.ok(answer.includes(expected), `Expected the library's answer "${expected}" in ${answer}`)
+        assert.doesNotMatch(await server.ok('endpoint', 'logs', 'chat'), /one request at a time/)
+        const used = await usedMemory(server)
+        assert.ok(used > 1024 && used <= 4096, `The model has ${used} MiB with a share of 4096 MiB.`)
+        return `the model has ${used} MiB of its 4096 MiB`
+      })
     },
   },
 
@@ -210,22 +251,37 @@ export const checks: Readonly<Record<string, Check>> = {
     },
   },
 
-  // The last check, because it restarts the agent with a shared GPU.
   shares: {
     needs: ['jax'],
     async run(server) {
-      await server.start('--share-gpu', 'all')
-      const small = await partOf(server, 0.2)
-      const jax = await server.submit(`--gpu-share ${small}Mi`, 'python3 hold_jax.py 300')
-      await server.holding(jax)
-      const [used] = await server.query('memory.used')
-      const within = await server.run(`--gpu-share ${3 * small}Mi`, `python3 hold.py ${2 * small} 0`)
-      const beyond = await server.run(`--gpu-share ${small}Mi`, `python3 hold.py ${2 * small} 0`)
-      assert.ok(Number(used) <= small, `JAX took ${used} MiB with a share of ${small} MiB.`)
-      succeeded(within)
-      assert.equal(beyond.state, 'Failed', 'PyTorch took twice its share.')
-      assert.equal((await server.job(jax)).state, 'Running')
-      return `JAX took ${used} MiB of its ${small} MiB`
+      const used = new Map<string, number>()
+      for (const framework of ['jax', 'torch']) {
+        const before = await usedMemory(server)
+        await server.holding(await server.submit('--gpu-share 3Gi', `python3 fill.py ${framework}`))
+        const taken = (await usedMemory(server)) - before
+        assert.ok(taken > 2048 && taken <= 3072, `${framework} took ${taken} MiB with a share of 3072 MiB.`)
+        used.set(framework, taken)
+      }
+      const beyond = await server.run('--gpu-share 2Gi', 'python3 hold.py 2048 0')
+      assert.match(beyond.text, /share of the GPU's memory is full/)
+      return `JAX took ${used.get('jax')} MiB of 3072 MiB, and PyTorch ${used.get('torch')} MiB`
+    },
+  },
+
+  'share-excess': {
+    async run(server) {
+      // Without the hooks, PyTorch is like a program that has no limit.
+      const command = `SUBMARINE_NO_HOOKS=1 python3 hold.py ${await partOf(server, 0.5)} 300`
+      const greedy = await server.submit(`--gpu-share ${await partOf(server, 0.2)}Mi`, command)
+      await eventually('the warning', async () =>
+        (await server.ok('logs', greedy)).includes('but its share is'),
+      )
+      assert.equal((await server.job(greedy)).state, 'Running')
+      const other = await server.submit(`--gpu-share ${await partOf(server, 0.7)}Mi`, 'sleep 300')
+      const started = Date.now()
+      assert.match((await server.ended(greedy)).text, /took another task's share/)
+      assert.equal((await server.job(other)).state, 'Running')
+      return `stopped ${((Date.now() - started) / 1000).toFixed(0)} s after another job got that memory`
     },
   },
 }

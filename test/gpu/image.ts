@@ -1,18 +1,16 @@
 // Makes the tasks' image from the server's own Python, so that the suite needs no registry.
 import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { type IncomingMessage, request } from 'node:http'
 import path from 'node:path'
-import { Readable } from 'node:stream'
-import { text } from 'node:stream/consumers'
+import { askDocker } from './docker.ts'
 
 /** The driver must come from the toolkit, as with any image. The rest only takes time. */
 const excluded = [
   ...['libnvidia-*', 'libcuda.so*', 'libcudadebugger.so*', 'libnvcuvid.so*', 'nvidia-smi'],
   ...[
     'usr/local/nvidia',
-    'usr/local/cuda*',
+    'usr/local/cuda*/targets',
+    'usr/local/cuda*/compat',
     'usr/lib/firmware',
     'usr/lib/modules',
     'usr/lib/jvm',
@@ -20,16 +18,14 @@ const excluded = [
   ],
 ]
 
-export async function askDocker(method: string, url: string, body = Readable.from([])): Promise<string> {
-  const sent = body.pipe(request({ socketPath: '/run/docker.sock', method, path: url }))
-  const [response] = (await once(sent, 'response')) as [IncomingMessage]
-  return text(response)
-}
-
 /** Imports the system's programs and libraries, and the environment of this interpreter. Returns the image's ID. */
 export async function importImage(python: string): Promise<string> {
-  const prefixes = execFileSync(python, ['-c', 'import sys; print(sys.prefix); print(sys.base_prefix)'])
-  const outsideUsr = new Set(String(prefixes).match(/^\/(?!usr\b).+/gm))
+  const prefixes = execFileSync(python, [
+    '-c',
+    'import sys; print(sys.prefix, sys.base_prefix, *sys.path, sep="\\n")',
+  ])
+  const paths = [...new Set(String(prefixes).match(/^\/(?!usr\b).+/gm))]
+  const outsideUsr = paths.filter((one) => !paths.some((parent) => one.startsWith(`${parent}/`)))
   const system = ['/bin', '/sbin', '/lib', '/lib64', '/usr', '/etc/alternatives', '/etc/passwd', '/etc/group']
   const loader = ['/etc/ld.so.conf', '/etc/ld.so.conf.d', '/etc/ld.so.cache']
   const trees = [...system, ...loader, ...outsideUsr].filter((one) => existsSync(one))
@@ -41,7 +37,7 @@ export async function importImage(python: string): Promise<string> {
     ],
     { stdio: ['ignore', 'pipe', 'inherit'] },
   )
-  const changes = `ENV PATH=${path.dirname(python)}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`
+  const changes = `ENV PATH=${path.dirname(python)}:/usr/local/nvidia/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`
   const query = new URLSearchParams({ fromSrc: '-', repo: 'localhost/torch', changes })
   const answer = await askDocker('POST', `/images/create?${query.toString()}`, tar.stdout)
   const id = /sha256:\w{64}/.exec(answer)?.[0]

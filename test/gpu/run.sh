@@ -11,7 +11,7 @@ fail() {
 
 if [ -z "${SUBMARINE_GPU_DIRECTORY:-}" ]; then
   [ "$(id -u)" = 0 ] || fail 'The suite starts a Docker Engine. Run it as root.'
-  nvidia-smi -L >/dev/null || fail 'nvidia-smi finds no GPU. Install the driver.'
+  [ "$*" = bench ] || nvidia-smi -L >/dev/null || fail 'nvidia-smi finds no GPU. Install the driver.'
   python3 -c 'import torch' || fail 'python3 has no PyTorch. Activate an environment that has it.'
   SUBMARINE_GPU_DIRECTORY=$(mktemp -d "${TMPDIR:-/var/tmp}/gpu-XXXXXX")
   export SUBMARINE_GPU_DIRECTORY
@@ -31,7 +31,11 @@ if [ -d "$kit/programs" ]; then
   mount --bind "$kit/programs" /run/programs
   export PATH=/run/programs/bin:$PATH
 fi
-for program in dockerd nvidia-ctk ip iptables; do
+driver=
+if nvidia-smi -L >/dev/null 2>&1; then
+  driver=$(dirname "$(ldconfig -p | awk '/libcuda\.so\.1 .*64/ && !found++ { print $NF }')")
+fi
+for program in dockerd ip iptables ${driver:+nvidia-ctk}; do
   command -v $program >/dev/null || fail "$program is not installed. Use a pack: npm run test:gpu -- --pack FILE."
 done
 
@@ -50,8 +54,7 @@ for backend in nft legacy; do
 done
 
 mkdir /run/cdi
-driver=$(dirname "$(ldconfig -p | awk '/libcuda\.so\.1 .*64/ && !found++ { print $NF }')")
-nvidia-ctk cdi generate --library-search-path "$driver" --output /run/cdi/nvidia.yaml 2>"$work/cdi.log" ||
+[ -z "$driver" ] || nvidia-ctk cdi generate --library-search-path "$driver" --output /run/cdi/nvidia.yaml 2>"$work/cdi.log" ||
   fail "nvidia-ctk failed: $(tail -3 "$work/cdi.log")"
 cat >"$work/daemon.json" <<END
 {

@@ -2,6 +2,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { openSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Experiment, Node } from '../../contract/index.ts'
@@ -15,6 +16,7 @@ export interface Output {
 
 const launcher = path.join(import.meta.dirname, 'agent/bin/submarine')
 export const jobDirectory = path.join(import.meta.dirname, 'job')
+export const cpus = String(availableParallelism())
 const password = crypto.randomUUID()
 
 /** Polls until `read` returns a value. A read that throws counts as not yet. */
@@ -33,6 +35,7 @@ export async function eventually<T>(
 export class Server {
   readonly directory: string
   readonly python: string
+  /** Empty if the server has none. */
   readonly gpu: string
   image = ''
   /** The commands of the current check, with their output. */
@@ -52,27 +55,29 @@ export class Server {
     }
   }
 
-  /** Starts the agent, or restarts it with other options. */
-  async start(...options: string[]): Promise<void> {
-    const isFirst = !this.#agent
-    await this.stop()
+  async start(): Promise<void> {
     const log = openSync(path.join(this.directory, 'agent.log'), 'a')
     const line = [
       ...['agent', 'start', '--data', path.join(this.directory, 'data'), '--name', 'gpu-1'],
-      ...['--advertise', '10.99.0.1:7460', '--http-loopback', '7470', '--visible-gpus', this.gpu],
-      ...(isFirst ? ['--create'] : []),
-      ...options,
+      ...['--advertise', '10.99.0.1:7460', '--http-loopback', '7470', '--create'],
+      ...(this.gpu ? ['--visible-gpus', this.gpu, '--share-gpu', 'all'] : ['--share-cpu', cpus]),
     ]
     const env = { ...this.#env, NODE_OPTIONS: `--import=${import.meta.resolve('./clock.ts')}` }
     this.#agent = spawn(launcher, line, { env, stdio: ['ignore', log, log] })
     const login = ['login', 'http://127.0.0.1:7470', '--password-stdin']
     await eventually('the agent', async () => (await this.exec(launcher, login, password)).code === 0)
-    await eventually('the node', async () => (await this.node()).inventory?.gpus.length)
+    await eventually('the node', async () => (await this.node()).allocatable?.[this.gpu ? 'gpu' : 'cpu'])
   }
 
   async stop(): Promise<void> {
     const agent = this.#agent
     if (agent?.kill()) await once(agent, 'exit')
+  }
+
+  /** Does some work while the agent is frozen, and so does not poll the GPU. */
+  async withoutAgent<T>(work: () => Promise<T>): Promise<T> {
+    this.#agent?.kill('SIGSTOP')
+    return work().finally(() => this.#agent?.kill('SIGCONT'))
   }
 
   /** Waits for something while the agent's clock is eleven minutes ahead. */
@@ -129,7 +134,7 @@ export class Server {
 
   /** Waits for a job's end. `text` has its log and its description. */
   async ended(id: string): Promise<{ id: string; state: string; text: string }> {
-    await this.cli('wait', id, '--timeout', '2m')
+    await this.cli('wait', id, '--timeout', '140s')
     const text = (await this.ok('logs', id)) + (await this.ok('experiment', 'get', id))
     return { id, state: (await this.job(id)).state, text }
   }

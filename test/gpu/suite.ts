@@ -1,16 +1,24 @@
 // Runs the checks inside the namespaces of run.sh, and writes gpu-report.md. The pack has no npm packages, so the files
 // that this one loads import only types from the project.
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
 import { release } from 'node:os'
 import path from 'node:path'
+import { benchmarks } from './benchmarks.ts'
 import { checks, stopJobs } from './checks.ts'
-import { askDocker, importImage } from './image.ts'
+import { askDocker } from './docker.ts'
+import { importImage } from './image.ts'
 import { eventually, Server } from './server.ts'
 
-const [directory = '', python = '', ...names] = process.argv.slice(2)
-const unknown = names.find((name) => !Object.hasOwn(checks, name))
-if (unknown) throw new Error(`Unknown check ${unknown}. The checks are ${Object.keys(checks).join(', ')}.`)
+const [directory = '', python = '', ...asked] = process.argv.slice(2)
+const hasGpu = spawnSync('nvidia-smi', ['-L']).status === 0
+const measured = hasGpu ? Object.keys(benchmarks) : ['bench-compile', 'bench-chat']
+const all = { ...checks, ...benchmarks }
+const names = asked.length
+  ? asked.flatMap((name) => (name === 'bench' ? measured : name))
+  : Object.keys(checks)
+const unknown = names.find((name) => !Object.hasOwn(all, name))
+if (unknown) throw new Error(`Unknown check ${unknown}. The checks are ${Object.keys(all).join(', ')}.`)
 
 const output = (program: string, ...args: string[]) =>
   execFileSync(program, args, { encoding: 'utf8' }).trim()
@@ -20,8 +28,8 @@ const details: string[] = []
 
 function freeGpu(): string {
   const busy = output('nvidia-smi', '--query-compute-apps=gpu_uuid', '--format=csv,noheader')
-  const all = output('nvidia-smi', '--query-gpu=uuid', '--format=csv,noheader').split('\n')
-  const free = all.find((uuid) => !busy.includes(uuid))
+  const uuids = output('nvidia-smi', '--query-gpu=uuid', '--format=csv,noheader').split('\n')
+  const free = uuids.find((uuid) => !busy.includes(uuid))
   if (!free) throw new Error('Every GPU is in use. The suite needs one for itself.')
   return free
 }
@@ -62,8 +70,8 @@ async function writeReport(): Promise<void> {
   await writeFile('gpu-report.md', `${parts.join('\n\n')}\n`)
 }
 
-const smi = output('nvidia-smi', '-q', '-x')
-const server = new Server(directory, python, freeGpu())
+const smi = hasGpu ? output('nvidia-smi', '-q', '-x') : 'This server has no GPU.'
+const server = new Server(directory, python, hasGpu ? freeGpu() : '')
 try {
   const isReady = await record('set-up', async () => {
     const docker = JSON.parse(await eventually('Docker', () => askDocker('GET', '/version'))) as {
@@ -75,8 +83,8 @@ try {
     const agent = (await server.ok('--version')).trim()
     return `agent ${agent}, Linux ${release()}, Docker ${docker.Version}, PyTorch ${torch}`
   })
-  for (const [name, check] of isReady ? Object.entries(checks) : []) {
-    if (names.length && !names.includes(name)) continue
+  for (const name of isReady ? names : []) {
+    const check = all[name]!
     const missing = check.needs?.filter((module) => !hasModule(module)) ?? []
     if (missing.length) {
       console.log(`${name}: skipped, because python3 lacks ${missing.join(', ')}.`)
