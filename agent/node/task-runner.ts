@@ -37,6 +37,7 @@ import { droppedNotes } from './outputs/dropped-files.ts'
 import { obtainLayerWhenItFits } from './outputs/layer-wait.ts'
 import { cleanUp } from './outputs/unsaved/clean-up.ts'
 import { ActivityWatch } from './watch/activity.ts'
+import { watchGpuShare } from './watch/gpu-share.ts'
 import { GpuUseWatch } from './watch/gpu-use.ts'
 import { keepUse } from './watch/use.ts'
 import { EventCollector } from './outputs/tfevents/collector.ts'
@@ -208,6 +209,7 @@ export class TaskRunner {
       side.push(keepUse(attempt, found, this.#context, watching))
       side.push(this.#activity.watch(found, watching))
       side.push(this.#gpuUse.watch(found, watching))
+      side.push(watchGpuShare(attempt, found, this.#context, watching))
       // This report is sent in the background, so that it does not delay the final one.
       if (attempt.task.state !== 'Running') side.push(reports.send(attempt.runningReport(found), watching))
     }

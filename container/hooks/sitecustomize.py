@@ -168,6 +168,8 @@ if "SUBMARINE_MIRROR" in os.environ:
     _hooks.update(dict.fromkeys(_patched, "submarine_mirror"))
 if "SUBMARINE_TORCH_LIMITS" in os.environ:
     _hooks["pip._internal.cli.main"] = "submarine_torch"
+if "SUBMARINE_GPU_FRACTION" in os.environ:
+    _hooks.update(dict.fromkeys(("torch.cuda", "tensorflow.python.eager.context"), "submarine_gpu_share"))
 if "SUBMARINE_HOSTFILE" in os.environ and not _is_off():
     _refuse_separate_run()
 if sys.version_info >= (3, 6) and "SUBMARINE_API" in os.environ and not _is_off():

@@ -46,7 +46,7 @@ export const Gpu = z
       .boolean()
       .optional()
       .describe(
-        'Whether tasks can share the GPU by declaring their memory use. Sharing is not enforced and gives no isolation.',
+        'Whether tasks can share the GPU by declaring their memory use. Their memory is limited, but they are not isolated.',
       ),
     device: z.string().optional().describe('Device file that is passed to tasks (AMD only).'),
     fault: GpuFault.nullable()

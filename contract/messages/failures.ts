@@ -158,6 +158,18 @@ export const failures = templates({
     "The GPU's memory is full. Use a smaller batch or a lower precision, or request a larger GPU with `--gpu-memory`.",
     '显存已满。请减小批次或降低精度，或用 `--gpu-memory` 申请显存更大的 GPU。',
   ],
+  'hint.gpu_share': [
+    "The task's share of the GPU's memory is full. Raise `--gpu-share`, or use a smaller batch or a lower precision.",
+    '任务的显存份额已用完。请提高 `--gpu-share`，或减小批次、降低精度。',
+  ],
+  'hint.compiler': [
+    '`torch.compile` and Triton need a compiler while they run. Add it with `--apt g++`.',
+    '`torch.compile` 和 Triton 在运行时需要编译器。请用 `--apt g++` 添加。',
+  ],
+  'hint.python_headers': [
+    "The compiler needs Python's headers. For the system's Python, add them with `--apt python3-dev`.",
+    '编译器需要 Python 的头文件。如使用系统自带的 Python，请用 `--apt python3-dev` 添加。',
+  ],
   'hint.old_driver': [
     'The package needs a newer NVIDIA driver than the node has. Install a build for an older CUDA version, or ask an admin to update the driver. `submarine node get` shows the driver.',
     '该软件包需要比节点上更新的 NVIDIA 驱动。请安装面向较旧 CUDA 版本的构建，或请管理员升级驱动。可用 `submarine node get` 查看驱动。',

@@ -1,3 +1,4 @@
+import { formatBytes } from '../grammar/bytes.ts'
 import { templates } from './catalog.ts'
 import type { Args } from './format.ts'
 
@@ -46,6 +47,22 @@ export const gpuUse = templates({
       `The GPU${task ? ` of ${task}` : ''} was never used: no sample showed a process on it. Check that the program selects the GPU, or run it without \`--gpu\`.`,
     ({ task }) =>
       `${task ? `${task} 的 ` : ''}GPU 从未被使用：所有采样均未发现其上有进程。请确认程序选用了 GPU，或去掉 \`--gpu\` 运行。`,
+  ],
+  'gpu_use.share_exceeded': [
+    ({ used, share }: Args<never, 'used' | 'share'>) =>
+      `The task uses ${formatBytes(used)} of GPU memory, but its share is ${formatBytes(share)}. It can be stopped when another task needs that memory. Raise \`--gpu-share\`.`,
+    ({ used, share }) =>
+      `任务使用了 ${formatBytes(used)} 显存，但其份额为 ${formatBytes(share)}。其他任务需要这部分显存时，该任务可能被停止。请提高 \`--gpu-share\`。`,
+  ],
+  'gpu_use.share_taken': [
+    ({ used, share }: Args<never, 'used' | 'share'>) =>
+      `Stopped because it used ${formatBytes(used)} of GPU memory with a share of ${formatBytes(share)}, and so took another task's share. Raise \`--gpu-share\`, or use less memory.`,
+    ({ used, share }) =>
+      `任务的份额为 ${formatBytes(share)}，却使用了 ${formatBytes(used)} 显存，占用了其他任务的份额，因此被停止。请提高 \`--gpu-share\`，或减少显存用量。`,
+  ],
+  'gpu_use.profiler': [
+    "The profiler may not read the GPU's performance counters. Timelines without counters still work. Ask an admin to load the driver with `NVreg_RestrictProfilingToAdminUsers=0`.",
+    '性能分析器无权读取 GPU 的性能计数器。不使用计数器的时间线仍然可用。请管理员以 `NVreg_RestrictProfilingToAdminUsers=0` 加载驱动。',
   ],
   'gpu_use.idle': [
     ({ gpus, since }: Args<'since', 'gpus'>) =>

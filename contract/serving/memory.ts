@@ -35,11 +35,15 @@ export const memoryText = (use: MemoryUse, names = partNames): string =>
     .options.flatMap((part) => (use[part] ? `${formatBytes(use[part])} ${names[part]}` : []))
     .join(' + ')
 
-/** PyTorch's limit does not count the driver's context, which takes about this many bytes of a share. */
-const contextBytes = 512 * 1024 ** 2
-
-/** Returns the fraction of a GPU's memory that a server may allocate within a share. Both sizes are in bytes. */
-export function gpuFraction(share: number | undefined, total: number | undefined): string {
+/**
+ * Returns the fraction of a GPU's memory that a program may allocate within a share. Its limit does not count the driver's
+ * context. All sizes are in bytes.
+ */
+export function gpuFraction(
+  share: number | undefined,
+  total: number | undefined,
+  contextBytes = 512 * 1024 ** 2,
+): string {
   if (!share || !total) return '1'
   return String(Math.max(1, Math.floor((1000 * Math.max(share / 2, share - contextBytes)) / total)) / 1000)
 }

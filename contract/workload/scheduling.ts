@@ -23,7 +23,7 @@ export const GpuNeed = z
       .positive()
       .optional()
       .describe(
-        'Bytes of memory to use on a shared GPU. The amount is not enforced, and there is no isolation.',
+        'The most bytes of memory to use on a shared GPU. Its tasks are not isolated from each other.',
       ),
   })
   .meta({ id: 'GpuNeed' })

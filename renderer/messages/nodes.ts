@@ -266,8 +266,8 @@ export const cards = texts({
   graphics: [' (graphics)', '（图形）'],
   shared: ['shared, no isolation', '共享，无隔离'],
   sharedWhy: [
-    'Tasks share this GPU according to the memory they request. Memory and compute limits are not enforced.',
-    '任务按申请的显存共享此 GPU，不强制限制显存和算力。',
+    'Tasks share this GPU according to the memory they request. Their memory is limited, but their compute is not.',
+    '任务按申请的显存共享此 GPU，显存受到限制，算力不受限制。',
   ],
   gpusOf: [(node: string) => `GPUs of ${node}`, (node) => `${node} 的 GPU`],
   startHere: ['Start an experiment on this node', '在此节点上启动实验'],

@@ -30,7 +30,11 @@ describe('a GPU host (fake nvidia-smi and container hook, real Docker Engine)', 
     // Older engines have only the hook. test/interop/gpu-stack covers current ones.
     engine = await startEngine({ root, version: 'installed' })
     image = (await loadBaseImage(engine.docker)).tag
-    lab = await Lab.start({ agents: 1, docker: { socket: engine.socket, image } })
+    lab = await Lab.start({
+      agents: 1,
+      args: ['--share-gpu', first.uuid],
+      docker: { socket: engine.socket, image },
+    })
   })
   afterEach(async () => {
     await host.misconfigure(false)
@@ -207,6 +211,32 @@ describe('a GPU host (fake nvidia-smi and container hook, real Docker Engine)', 
     } finally {
       external.kill('SIGKILL')
     }
+  })
+
+  it("warns a task beyond its share, and stops it once it takes another task's", needs.fullRun, async () => {
+    const submit = (share: string) =>
+      lab.submit({
+        name: 'share',
+        command: 'echo $SUBMARINE_GPU_FRACTION; sleep 600',
+        resources: `${resources(0)}, gpu.share=${share}`,
+      })
+    const { id } = await submit('4Gi')
+    const { tasks } = await lab.until(id, ({ state }) => state === 'Running')
+    const [container] = await engine.docker.listContainers({
+      filters: { label: [`submarine.task=${tasks[0]?.id}`] },
+    })
+    const { State } = await engine.docker.getContainer(container?.Id ?? '').inspect()
+    await host.show([{ ...first, processes: [{ pid: State.Pid, memory: '12288 MiB', type: 'C' }] }, second])
+    await expect
+      .poll(() => lab.logOf(id), { timeout: 60_000 })
+      .toEqual(['0.133', expect.stringContaining('uses 12 GiB of GPU memory, but its share is 4 GiB')])
+    const other = await submit('16Gi')
+    expect(await lab.ended(id)).toMatchObject({
+      state: 'Failed',
+      tasks: [{ reason: { code: 'gpu_share_exceeded' } }],
+    })
+    await lab.client().call('experiments.stop', { params: { experiment: other.id } })
+    expect(await lab.ended(other.id)).toMatchObject({ state: 'Stopped' })
   })
 
   it('stops allocating a GPU that disappears, and fails its task with device_lost', async () => {

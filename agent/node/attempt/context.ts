@@ -107,7 +107,7 @@ export interface TaskImageBuilder {
 export interface GpuUse {
   readonly utilization_percent: number | null
   readonly memory_used: number | null
-  readonly processes?: readonly Pick<GpuProcess, 'task' | 'kind'>[] | undefined
+  readonly processes?: readonly Pick<GpuProcess, 'task' | 'kind' | 'memory'>[] | undefined
 }
 
 /** The parts of the agent that the reconciler passes on to every task runner. */
@@ -241,6 +241,8 @@ export interface RunnerTiming {
   readonly drain: number
   /** Between checks of the devices that a task with GPUs sees. */
   readonly devices: number
+  /** Between looks at the latest reading of a shared GPU. */
+  readonly gpuShare: number
   /** Between measurements of a task's disk usage. */
   readonly disk: number
   /** The shortest time between two readings of the host's free disk space. */
@@ -263,6 +265,7 @@ export const defaultTiming: RunnerTiming = {
   slowSave: 1000,
   drain: 60_000,
   devices: 60_000,
+  gpuShare: 1000,
   disk: 30_000,
   room: 100,
   probe: 5000,

@@ -11,6 +11,7 @@ export interface TaskGpus {
   /** The task's GPUs, as far as they are known. Those on a compute cluster are not. */
   readonly gpus?: readonly Gpu[]
   readonly isArm?: boolean
+  readonly hasShare?: boolean
 }
 
 export function gpusOf(state: Pick<State, 'nodes'>, task: TaskRow): TaskGpus {
@@ -19,6 +20,7 @@ export function gpusOf(state: Pick<State, 'nodes'>, task: TaskRow): TaskGpus {
     hasGpu: task.gpus.length > 0 || task.resources.gpu > 0,
     gpus: inventory?.gpus.filter(({ uuid }) => task.gpus.includes(uuid)) ?? [],
     isArm: inventory?.arch === 'arm64',
+    hasShare: !!task.gpu?.share,
   }
 }
 
@@ -29,8 +31,11 @@ const noKernel = /no kernel image is available|is not compatible with the curren
 const unsupported = /which is of (?:cuda capability|compute capability \(CC\)) (?:[3-7]\.\d|\d\d?\.0)/
 const cpuBuild = /Torch not compiled with CUDA enabled/
 const noDevice = /No CUDA GPUs are available|Found no NVIDIA driver on your system/
+const profiler = /ERR_NVGPUCTRPERM|CUPTI_ERROR_INSUFFICIENT_PRIVILEGES/
 const anyError = new RegExp(
-  [oldDriver, newPtx, noKernel, unsupported, cpuBuild, noDevice].map(({ source }) => source).join('|'),
+  [oldDriver, newPtx, noKernel, unsupported, cpuBuild, noDevice, profiler]
+    .map(({ source }) => source)
+    .join('|'),
 )
 
 /** Whether `gpuErrorCause` may know a line. This is one pass over the text, so it suits every line of a log. */
@@ -40,6 +45,7 @@ export const isGpuError = (line: string): boolean => anyError.test(line)
 export function gpuErrorCause(line: string, { hasGpu, gpus = [], isArm }: TaskGpus): Message | undefined {
   if (!isGpuError(line)) return undefined
   if (!hasGpu) return message('hint.no_gpu')
+  if (profiler.test(line)) return message('gpu_use.profiler')
   const [first] = gpus
   if (first?.vendor === 'amd') return message('gpu_use.amd')
   if (cpuBuild.test(line)) return message('gpu_use.cpu_build')

@@ -54,6 +54,8 @@ export interface AttemptRecord {
   readonly violation?: StoredReason
   /** Why the agent sent SIGKILL after a GPU check. Has no effect if the attempt exited by itself first. */
   readonly wrongGpus?: StoredReason
+  /** It may be stopped for exceeding its share of a GPU. An agent that did not set this had promised no limit. */
+  readonly isShareLimit?: true
   /** Bytes of disk that the task requested. */
   readonly diskRequest?: number
   readonly diskBaseline?: Baseline

@@ -174,6 +174,8 @@ export interface Launch {
   readonly env: Readonly<Record<string, string>>
   readonly resources: Resources
   readonly gpus: readonly string[]
+  /** Its share of a GPU, and the fraction of the GPU's memory that a framework may allocate within it. */
+  readonly gpuShare?: { readonly bytes: number; readonly fraction: string | undefined }
   readonly person: Person
   /** The port that the task's server listens on, if it has one. */
   readonly serverPort?: number

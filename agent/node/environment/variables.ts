@@ -7,6 +7,8 @@ import type { RunnerContext } from '../attempt/context.ts'
 import { linkTarget } from '../attempt/folders.ts'
 import type { Launch } from '../attempt/runtime.ts'
 import { cacheEnvironment } from '../host/cache/task-view.ts'
+import { compileCaches } from './compile-caches.ts'
+import { shareEnvironment } from './gpu-share.ts'
 import { withoutDeviceVariables } from './gpus.ts'
 import { graceEnvironment } from './grace.ts'
 import { mirrorVariables } from './mirror.ts'
@@ -107,7 +109,12 @@ export function variableGroups(
   const given = { ...image, ...own }
   const cpuPerProcess = launch.resources.cpu / (launch.processes ?? 1)
   return {
-    limits: { ...graceEnvironment(launch), ...threadEnvironment(cpuPerProcess, { ...image, ...launch.env }) },
+    limits: {
+      ...graceEnvironment(launch),
+      ...threadEnvironment(cpuPerProcess, { ...image, ...launch.env }),
+      ...shareEnvironment(launch, given),
+      ...(paths.cache && compileCaches(launch, paths.cache, given)),
+    },
     own,
     clients: {
       ...withTracking(own, paths, image),

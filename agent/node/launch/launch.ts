@@ -80,6 +80,7 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
     cache,
     cacheEntries: await context.trees.entries.idsOf(attempt.record.inputs ?? []),
     diskBaseline,
+    ...(attempt.task.gpu?.share && { isShareLimit: true }),
     restored,
     boundary: attemptBoundary(attempt, context.cluster.state()),
     ...(attempt.task.runtime === 'remote' && { preparedAt: new Date().toISOString() }),

@@ -1,5 +1,6 @@
 // The steps that complete the launch of an attempt, for every runtime. A feature adds its step to `launchSteps`.
 import { withImageBuild } from '../image-build/task.ts'
+import { withGpuShare } from './gpu-share.ts'
 import { withGang } from './gang.ts'
 import type { Launch } from '../attempt/runtime.ts'
 import type { Attempt } from '../attempt/attempt.ts'
@@ -57,6 +58,7 @@ export const launchSteps: readonly LaunchStep[] = [
   withQuery,
   withKernels,
   withTorchLimits,
+  withGpuShare,
   withPythonServer,
   withImageBuild,
   withHostModels,

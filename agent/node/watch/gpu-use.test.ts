@@ -7,7 +7,7 @@ import { GpuUseWatch } from './gpu-use.ts'
 const unused: GpuUse = { utilization_percent: 0, memory_used: 0, processes: [] }
 const usedBy = (task: string | null, kind: 'compute' | 'graphics' = 'compute') => ({
   ...unused,
-  processes: [{ task, kind }],
+  processes: [{ task, kind, memory: null }],
 })
 
 /** Runs a job for `minutes`, and returns the keys of its warnings. The agent watches it from the second `from`. */

@@ -44,7 +44,7 @@ export function taskOptions(command: Command, defaults: { image: string; memory:
     .option('--gpu-model <name>', 'Require this GPU model, such as A100')
     .option('--gpu-memory <size>', 'Require at least this much memory per GPU, such as 40Gi')
     .option('--gpu-mig <profile>', 'Use MIG instances of this profile, such as 1g.10gb')
-    .option('--gpu-share <size>', 'Use this much memory of a shared GPU, such as 8Gi (not enforced)')
+    .option('--gpu-share <size>', 'Use at most this much memory of a shared GPU, such as 8Gi')
     .option(
       '--env <key=value>',
       'Set an environment variable; KEY alone passes its local value (repeatable)',

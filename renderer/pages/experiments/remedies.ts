@@ -52,7 +52,7 @@ export function withRemedies(reason: Message): { text: string; remedies: Remedy[
       ([name, arg]) => [name, isMessage(arg) ? rewrite(arg) : arg] as const,
     )
     const rewritten = { key, args: Object.fromEntries(parts) }
-    if (['hint.gpu_memory', 'hint.shared_memory'].includes(key))
+    if (['hint.gpu_memory', 'hint.gpu_share', 'hint.shared_memory'].includes(key))
       return withFieldNames(render(message, language))
     const [title, change] = remedyOf(message) ?? []
     if (

@@ -1,4 +1,5 @@
 // The tests follow one server through the states in which labs leave it, so they depend on their order.
+import { existsSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Node } from '../../../contract/index.ts'
 import { eventually } from '../../cluster/lab.ts'
@@ -149,6 +150,9 @@ describe("NVIDIA's container toolkit on current Docker", allOf(needs.engine, com
     await expectOwnGpus(task, 2)
     const errors = (await server.lab.logOf(task.id)).flatMap((line) => /^cat: .*: (.*)/.exec(line)?.[1] ?? [])
     expect(errors).toEqual(Array(4).fill('No such device or address'))
+    expect(await server.run('cat /etc/gpu-hook-arguments')).toMatch(
+      /(?=.*--video)(?=.*--graphics)(?!.*--display)/,
+    )
     await server.run('rm /usr/bin/nvidia-container-cli')
   })
 
@@ -170,6 +174,30 @@ describe("NVIDIA's container toolkit on current Docker", allOf(needs.engine, com
         return after.options.DeviceRequests?.[0]?.Driver === 'cdi'
       })
       await before.stop()
+    },
+  )
+
+  it.each([
+    ['615.10.01', false],
+    ['615.20.01', true],
+  ])(
+    "starts a share with driver %s, and sets the driver's limit if that works: %s",
+    needs.fullRun,
+    async (driver, works) => {
+      if (works) await server.run('touch /etc/gpu-limits')
+      await server.installDriver(driver)
+      await server.generateSpec()
+      await eventually(
+        'the driver is detected',
+        async () => (await node()).inventory?.gpus[0]?.driver === driver,
+        120,
+      )
+      await untilOffered(4)
+      const resources = 'cpu=0.25, memory=64Mi, gpu.share=3Gi'
+      await expectOwnGpus(await server.lab.submit({ name: 'share', command: 'nvidia-smi -L', resources }))
+      // The toolkit sets the limit only with cgroup v2.
+      const isSet = works && existsSync('/sys/fs/cgroup/cgroup.controllers')
+      expect(await server.run('tail -1 /etc/gpu-limits || true')).toBe(isSet ? `0 ${3 * 1024 ** 3}\n` : '')
     },
   )
 })

@@ -114,6 +114,7 @@ export class GpuServer {
     const { tag } = await loadBaseImage(engine.docker)
     const lab = (this.lab = await Lab.start({
       agents: 1,
+      args: ['--share-gpu', 'all'],
       wrap,
       docker: { socket: engine.socket, image: tag },
     }))

@@ -41,6 +41,11 @@ test.each([
   ],
   [`RuntimeError: ${oldDriver}`, 'node get'],
   [insufficient, 'node get'],
+  [
+    'torch._inductor.exc.InductorError: RuntimeError: Failed to find C compiler. Please specify via CC environment variable.',
+    '--apt g++',
+  ],
+  ['==ERROR== ERR_NVGPUCTRPERM - The user does not have permission', 'NVreg_RestrictProfilingToAdminUsers=0'],
   ['RuntimeError: No CUDA GPUs are available', 'CUDA_VISIBLE_DEVICES'],
   ['torch.AcceleratorError: CUDA error: no kernel image is available for execution on the device', 'PyTorch'],
   [
@@ -53,6 +58,20 @@ test.each([
   expect(render(text)).toContain(advice)
   expect(render(text, 'zh')).toContain(advice)
   expect(render(text, 'zh')).toMatch(/\p{Script=Han}/u)
+})
+
+test('names the share if a task with one runs out of GPU memory', async () => {
+  expect(await hint('torch.OutOfMemoryError: CUDA out of memory.', { hasShare: true })).toEqual({
+    key: 'hint.gpu_share',
+  })
+})
+
+test("names Python's headers if a compiler has missed them", async () => {
+  const log = ['/tmp/tmpx/main.c:5:10: fatal error: Python.h: No such file or directory']
+  const error =
+    "subprocess.CalledProcessError: Command '['/usr/bin/gcc', '/tmp/tmpx/main.c']' returned non-zero exit status 1."
+  expect(await hint(error, { log })).toEqual({ key: 'hint.python_headers' })
+  expect(await hint('ValueError: later', { log })).toBeUndefined()
 })
 
 test.each([

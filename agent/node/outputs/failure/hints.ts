@@ -29,6 +29,8 @@ const cudaOutOfMemory =
   /CUDA (?:error: )?out of memory|CUDA_ERROR_OUT_OF_MEMORY|cudaErrorMemoryAllocation|cudaMalloc failed|CU(?:BLAS|DNN)_STATUS_ALLOC_FAILED/
 /** TensorFlow and JAX use the same words for the host's memory. */
 const deviceOutOfMemory = /OOM when allocating tensor.*GPU|RESOURCE.EXHAUSTED: Out of memory/i
+const noCompiler = /Failed to find C compiler|No working C\+\+ compiler found/
+const compilerFailed = /CalledProcessError|CppCompileError|Python\.h/
 const noCuda = /No CUDA GPUs|is_available\(\) is False|no GPUs found|No supported gpu backend/
 /** The errors of bash, dash and tini for a program such as `SEED=1`. */
 const variableAsCommand =
@@ -55,7 +57,10 @@ export async function hintFor(failure: Failure): Promise<Message | undefined> {
   if (failure.exitCode === 127 && variableAsCommand.test(error)) return message('hint.variable_as_command')
   if (fullSharedMemory.test(error)) return message('hint.shared_memory')
   if (cudaOutOfMemory.test(error) || (hasGpu && deviceOutOfMemory.test(error)))
-    return message('hint.gpu_memory')
+    return message(failure.hasShare ? 'hint.gpu_share' : 'hint.gpu_memory')
+  if (noCompiler.test(error)) return message('hint.compiler')
+  if (compilerFailed.test(error) && log.some((line) => line.includes('Python.h: No such file')))
+    return message('hint.python_headers')
   // PyTorch may only warn about the real cause, and fail later.
   const gpuLine = noCuda.test(error) ? (log.find(isGpuError) ?? error) : error
   const gpuCause = gpuErrorCause(gpuLine, failure)

@@ -177,6 +177,55 @@ describe('the container configuration', () => {
     const chosen = envOf(4, { OMP_NUM_THREADS: '2' })?.filter((line) => /^(OMP|MKL|RAYON)/.test(line))
     expect(chosen).toEqual(['RAYON_NUM_THREADS=4', 'OMP_NUM_THREADS=2'])
   })
+  const variables = (...args: Parameters<typeof spec>): Record<string, string> =>
+    Object.fromEntries(spec(...args).Env?.map((line) => line.split('=') as [string, string]) ?? [])
+  const inImage = (imageEnv: object) => ({ setup: { imageEnv, command: [], groups: [] } as never })
+  const shared = { gpus: ['GPU-a'], gpuShare: { bytes: 10 * 1024 ** 3, fraction: '0.375' } }
+
+  test("limits a share with the frameworks' variables, and with the driver's where the host supports them", () => {
+    expect(variables(shared)).toMatchObject({ XLA_PYTHON_CLIENT_MEM_FRACTION: '0.375' })
+    expect(variables(shared)).not.toHaveProperty('NVIDIA_GPU_MEMORY_LIMIT')
+    const toolkit = { libraries: false, memoryLimit: true }
+    expect(variables({ ...shared, env: { NVIDIA_GPU_MEMORY_LIMIT: '99999' } }, { toolkit })).toMatchObject({
+      NVIDIA_GPU_MEMORY_REQUEST: '0',
+      NVIDIA_GPU_MEMORY_LIMIT: '10240',
+    })
+    expect(Object.keys(variables({ gpus: ['GPU-a'] }, { toolkit })).join()).not.toMatch(
+      /FRACTION|MEMORY_LIMIT/,
+    )
+  })
+  test.each([
+    [{}, {}, 'compute,utility,video,graphics'],
+    [{ NVIDIA_DRIVER_CAPABILITIES: 'compute,display' }, {}, 'compute,utility,video,graphics,display'],
+    [{ NVIDIA_DRIVER_CAPABILITIES: 'all' }, {}, undefined],
+    [{}, { NVIDIA_DRIVER_CAPABILITIES: 'compute' }, 'compute'],
+  ])(
+    "asks NVIDIA's hook for video and EGL, with %j in the image and %j in the spec",
+    (image, env, expected) => {
+      const on = { ...inImage(image), toolkit: { libraries: true, memoryLimit: false } }
+      expect(variables({ gpus: ['GPU-a'], env }, on)['NVIDIA_DRIVER_CAPABILITIES']).toBe(expected)
+    },
+  )
+  test("keeps compiled kernels in the user's cache, apart for each image, unless the image has a place for them", () => {
+    const job = { gpus: ['GPU-a'], cache: '/data/cache' }
+    const first = variables(job)
+    for (const name of [
+      'TORCHINDUCTOR_CACHE_DIR',
+      'TRITON_CACHE_DIR',
+      'CUDA_CACHE_PATH',
+      'JAX_COMPILATION_CACHE_DIR',
+    ]) {
+      expect(first[name]).toMatch(/^\/run\/submarine\/cache\/compiled\//)
+      expect(variables({ ...job, task: 'exp-2-worker-0' })[name]).toBe(first[name])
+      expect(variables(job, inImage({ [name]: '/opt/kernels' }))).not.toHaveProperty(name)
+    }
+    expect(variables({ ...job, image: 'python:3.13' })['TRITON_CACHE_DIR']).not.toBe(
+      first['TRITON_CACHE_DIR'],
+    )
+    // JAX rejects its own entries for CPUs, with errors in the log: https://github.com/jax-ml/jax/issues/38445
+    for (const other of [{ gpus: [] }, { gang: true }])
+      expect(variables({ ...job, ...other })).not.toHaveProperty('JAX_COMPILATION_CACHE_DIR')
+  })
   test('requests GPUs from Docker by UUID', () => {
     const gpus = ['GPU-a', 'GPU-b']
     const config = spec({ gpus }, { nvidia: gpuRequest('hook', gpus, []) })

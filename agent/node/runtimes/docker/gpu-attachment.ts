@@ -10,6 +10,7 @@ import type { DockerEngine, EngineFacts } from '../../host/docker-engine.ts'
 import type { GpuProbe, Probed } from './gpu-probe.ts'
 import { type GpuMethod, gpuMethods, type GpuRequest, gpuRequest } from './gpu-request.ts'
 import { cdiSpecs, linkByNumber, loadUnifiedMemory, nvidiaFiles } from './nvidia-files.ts'
+import { type ToolkitFeatures, tryFeatures } from './toolkit-features.ts'
 import type { HostDevices, AttachmentReport } from '../../host/detect/gpu-watch.ts'
 
 export interface GpuAttachmentOptions {
@@ -26,7 +27,7 @@ interface Trial {
   readonly results: ReadonlyMap<string, Probed>
 }
 
-type Choice = Trial & AttachmentReport
+type Choice = Trial & AttachmentReport & { readonly features: ReadonlyMap<string, ToolkitFeatures> }
 
 const concurrentProbes = 4
 /** A repair can be invisible from here, such as a restart of Docker. */
@@ -81,6 +82,11 @@ export class GpuAttachment {
     return gpuRequest(method, uuids, [...new Set(files)])
   }
 
+  /** Call this after `request`. */
+  features(uuid: string): ToolkitFeatures | undefined {
+    return this.#choice?.features.get(uuid)
+  }
+
   /**
    * Call this when a container with this GPU has failed to start. Returns whether the host was at fault, in which case
    * `request` now has a different answer. Throws if Docker is down.
@@ -131,7 +137,8 @@ export class GpuAttachment {
       if (!trials.some((trial) => scoreOf(trial) > host.gpus.length))
         trials.push(await this.#try(docker, method, host))
     const best = trials.reduce((one, other) => (scoreOf(other) > scoreOf(one) ? other : one))
-    const choice = { ...best, ...(await reportOf(best, trials, host, facts)) }
+    const features = await this.#tryFeatures(docker, best, host)
+    const choice = { ...best, features, ...(await reportOf(best, trials, host, facts)) }
     if (best.method !== 'cdi' && facts.CgroupDriver === 'systemd')
       await linkByNumber((await nvidiaFiles('')) ?? new Map()).catch((err: unknown) =>
         log.warn({ err }, 'failed to link the GPUs in /dev/char'),
@@ -142,6 +149,25 @@ export class GpuAttachment {
       log.info({ method: best.method, withheld: choice.faults.size, failures }, 'chose how to attach GPUs')
     }
     this.#choice = choice
+  }
+
+  /** Tries one working GPU of each kind. */
+  async #tryFeatures(docker: Docker, { method, results }: Trial, host: HostDevices) {
+    const working = host.gpus.filter(({ uuid }) => 'files' in (results.get(uuid) ?? {}))
+    const features = new Map<string, ToolkitFeatures>()
+    for (const gpus of Map.groupBy(
+      working,
+      ({ model, shared, mig }) => `${model} ${shared} ${!mig}`,
+    ).values()) {
+      const first = gpus[0]!
+      const found = await tryFeatures(
+        method,
+        first,
+        async (env) => 'files' in (await this.#options.probe.run(docker, method, first.uuid, host, env)),
+      )
+      for (const { uuid } of gpus) features.set(uuid, found)
+    }
+    return features
   }
 
   async #try(docker: Docker, method: GpuMethod, host: HostDevices): Promise<Trial> {

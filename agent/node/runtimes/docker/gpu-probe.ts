@@ -37,8 +37,15 @@ export class GpuProbe {
   }
 
   /** Starts no CUDA context, so it does not disturb a task on the GPU. Throws if the engine does not respond. */
-  async run(docker: Docker, method: GpuMethod, uuid: string, host: HostDevices): Promise<Probed> {
+  async run(
+    docker: Docker,
+    method: GpuMethod,
+    uuid: string,
+    host: HostDevices,
+    env: Readonly<Record<string, string>> = {},
+  ): Promise<Probed> {
     const spec = await this.#spec(await sandboxImageId(docker), method, uuid, host)
+    spec.Env.push(...Object.entries(env).map(([name, value]) => `${name}=${value}`))
     let container: Docker.Container | undefined
     try {
       container = await docker.createContainer(spec)

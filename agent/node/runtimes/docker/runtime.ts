@@ -90,7 +90,7 @@ export interface DockerOptions {
   /** The host's devices as last read; default: it has none. */
   readonly devices?: () => HostDevices
   /** Without it, tasks get no NVIDIA GPUs. */
-  readonly attachment?: Pick<GpuAttachment, 'request' | 'recover'> | undefined
+  readonly attachment?: Pick<GpuAttachment, 'request' | 'features' | 'recover'> | undefined
   /** Mounted in every container. */
   readonly binds?: readonly Bind[]
   /** Returns the current settings. Without it, the default rules apply. */
@@ -523,9 +523,10 @@ export class DockerRuntime implements Runtime {
       gateway: info.gateway,
       ...(tenant ? { tenant, isFiltered } : {}),
       ownUsers: hasOwnUsers(info),
-      unlimitedMemlock: !!launch.peers && !hasOwnUsers(info) && (await canRaiseLimits()),
+      unlimitedMemlock: (!!launch.peers || gpus.length > 0) && !hasOwnUsers(info) && (await canRaiseLimits()),
       openFiles: this.selfTest.found?.openFiles,
       nvidia: nvidia.length ? await this.#options.attachment?.request(nvidia) : undefined,
+      toolkit: nvidia[0] ? this.#options.attachment?.features(nvidia[0]) : undefined,
       gpus,
       deviceGroups: await deviceGroups(gpus),
     }

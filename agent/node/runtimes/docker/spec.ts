@@ -12,6 +12,7 @@ import { visibleDevices } from '../../environment/gpus.ts'
 import { enteredByUser } from './enter-workdir.ts'
 import { deviceOf, type GpuRequest } from './gpu-request.ts'
 import type { ImageSetup } from './image-setup.ts'
+import { type ToolkitFeatures, toolkitVariables } from './toolkit-features.ts'
 import { lowPortsClosed, lowPortsOpen, servesLowPort } from './low-ports.ts'
 import type { Owner } from './owner.ts'
 import { type TaskView, taskVariables } from '../../environment/variables.ts'
@@ -34,6 +35,7 @@ export interface Host {
   readonly ownUsers?: boolean
   /** The options that attach the attempt's NVIDIA GPUs. */
   readonly nvidia?: GpuRequest | undefined
+  readonly toolkit?: ToolkitFeatures | undefined
   /** The devices of the attempt, as far as they are known here. */
   readonly gpus?: readonly Gpu[]
   /** How the attempt runs in its image. Default: the command as it is, in /code. */
@@ -168,7 +170,7 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
     Ulimits: [
       // containerd's soft limit is 1,024, and a PyTorch DataLoader holds a descriptor for each tensor that it shares.
       ...(host.openFiles ? [{ Name: 'nofile', Soft: host.openFiles, Hard: host.openFiles }] : []),
-      // RDMA pins its buffers. Locked memory counts towards the memory limit like any other.
+      // RDMA and GPUDirect pin their buffers. Locked memory counts towards the memory limit like any other.
       ...(host.unlimitedMemlock ? [{ Name: 'memlock', Soft: -1, Hard: -1 }] : []),
     ],
     SecurityOpt: ['no-new-privileges'],
@@ -238,7 +240,8 @@ function mounts(launch: Launch) {
   ]
 }
 
-function viewOf({ asks, cache, caFile, gpus, person, secrets }: Launch, host: Host): TaskView {
+function viewOf(launch: Launch, host: Host): TaskView {
+  const { asks, cache, caFile, gpus, person, secrets } = launch
   const { setup } = host
   const isRoot = asks.user === 'root'
   const visible = visibleDevices(gpus, vendorOf(host))
@@ -261,6 +264,8 @@ function viewOf({ asks, cache, caFile, gpus, person, secrets }: Launch, host: Ho
       ...setup?.env,
     },
     // A container with GPUs sees only its own, numbered from 0, so its programs need no selection.
-    enforced: gpus.length ? forEngine : visible,
+    enforced: gpus.length
+      ? { ...forEngine, ...toolkitVariables(host.toolkit, launch, setup?.imageEnv) }
+      : visible,
   }
 }

@@ -4,7 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NVML(name) ((int (*)())dlsym(library, "nvml" name))
+// C23 has no function types without prototypes. Each argument of these calls fits into a pointer.
+#define NVML(name) ((int (*)(void *, ...))dlsym(library, "nvml" name))
 
 static const char *const gpu_xml =
   "<gpu id=\"00000000:%02X:00.0\"><product_name>Tesla T4</product_name><uuid>%s</uuid><minor_number>%u</minor_number>"
@@ -13,8 +14,8 @@ static const char *const gpu_xml =
 int main(int count, char **words) {
   void *library = dlopen("libnvidia-ml.so.1", RTLD_NOW);
   if (!library) return puts("NVIDIA-SMI couldn't find libnvidia-ml.so library in your system."), 12;
-  int error = NVML("Init_v2")();
-  if (error) return printf("Failed to initialize NVML: %s\n", ((char *(*)())dlsym(library, "nvmlErrorString"))(error)), error;
+  int error = NVML("Init_v2")(NULL);
+  if (error) return printf("Failed to initialize NVML: %s\n", ((char *(*)(int))dlsym(library, "nvmlErrorString"))(error)), error;
   if (count > 1 && !strcmp(words[1], "topo")) return 3;
 
   int is_xml = count > 2 && !strcmp(words[2], "-x");
@@ -25,8 +26,8 @@ int main(int count, char **words) {
   NVML("SystemGetDriverVersion")(text, sizeof text);
   if (is_xml) printf("<nvidia_smi_log><driver_version>%s</driver_version><attached_gpus>%u</attached_gpus>\n", text, gpus);
   for (unsigned index = 0; index < gpus; index++) {
-    long gpu;
-    NVML("DeviceGetHandleByIndex_v2")(index, &gpu);
+    void *gpu;
+    NVML("DeviceGetHandleByIndex_v2")((void *)(long)index, &gpu);
     NVML("DeviceGetUUID")(gpu, text, sizeof text);
     NVML("DeviceGetMinorNumber")(gpu, &minor);
     if (is_xml) printf(gpu_xml, minor + 1, text, minor);

@@ -76,5 +76,15 @@ int nvmlDeviceGetPciInfo_v3(device gpu, struct pci_info *info) {
   return sprintf(info->id, "00000000:%02lX:00.0", gpu), success;
 }
 
+struct memory_limits { const char *cgroup; unsigned long long soft, hard; };
+
+// Writes the limits to /etc/gpu-limits. Without that file, the GPU does not support them.
+int nvmlDeviceSetMemoryLimits_v1(device gpu, struct memory_limits *limits) {
+  FILE *file = fopen("/etc/gpu-limits", "r+");
+  if (!file) return not_supported;
+  fseek(file, 0, SEEK_END);
+  return fprintf(file, "%llu %llu\n", limits->soft, limits->hard), fclose(file);
+}
+
 // The bindings look up the newer names first, and then call these.
 int nvmlInit(void) __attribute__((alias("nvmlInit_v2")));
