@@ -10,16 +10,56 @@ import { judgeShare, watchGpuShare } from './gpu-share.ts'
 const GiB = 1024 ** 3
 
 // Each task is [share, used], in GiB on a GPU with 24.
-// prettier-ignore
 it.each<[string, number[][], string[]]>([
-  ['a large CUDA context on a fully promised GPU', [[12, 12.2], [12, 1]], ['within', 'within']],
+  [
+    'a large CUDA context on a fully promised GPU',
+    [
+      [12, 12.2],
+      [12, 1],
+    ],
+    ['within', 'within'],
+  ],
   ['an excess on a GPU without other tasks', [[4, 23]], ['beyond']],
-  ['an excess that nobody is promised', [[4, 12], [12, 0]], ['beyond', 'within']],
-  ['an excess in a share that is not used yet', [[4, 13], [12, 0]], ['takes', 'within']],
-  ['two excesses, of which only the smaller fits', [[4, 10], [4, 7], [12, 1]], ['takes', 'beyond', 'within']],
-  ['two equal excesses, of which one fits', [[4, 7], [4, 7], [12, 1]], ['beyond', 'takes', 'within']],
+  [
+    'an excess that nobody is promised',
+    [
+      [4, 12],
+      [12, 0],
+    ],
+    ['beyond', 'within'],
+  ],
+  [
+    'an excess in a share that is not used yet',
+    [
+      [4, 13],
+      [12, 0],
+    ],
+    ['takes', 'within'],
+  ],
+  [
+    'two excesses, of which only the smaller fits',
+    [
+      [4, 10],
+      [4, 7],
+      [12, 1],
+    ],
+    ['takes', 'beyond', 'within'],
+  ],
+  [
+    'two equal excesses, of which one fits',
+    [
+      [4, 7],
+      [4, 7],
+      [12, 1],
+    ],
+    ['beyond', 'takes', 'within'],
+  ],
 ])('judges %s', (_, sizes, verdicts) => {
-  const all = sizes.map(([share = 0, used = 0], at) => ({ id: `${at}`, share: share * GiB, used: used * GiB }))
+  const all = sizes.map(([share = 0, used = 0], at) => ({
+    id: `${at}`,
+    share: share * GiB,
+    used: used * GiB,
+  }))
   expect(all.map((one) => judgeShare(one, all, 24 * GiB))).toEqual(verdicts)
 })
 
