@@ -36,7 +36,7 @@ if nvidia-smi -L >/dev/null 2>&1; then
   driver=$(dirname "$(ldconfig -p | awk '/libcuda\.so\.1 .*64/ && !found++ { print $NF }')")
 fi
 for program in dockerd ip iptables ${driver:+nvidia-ctk}; do
-  command -v $program >/dev/null || fail "$program is not installed. Use a pack: npm run test:gpu -- --pack FILE."
+  command -v "$program" >/dev/null || fail "$program is not installed. Use a pack: npm run test:gpu -- --pack FILE."
 done
 
 ip link set lo up
