@@ -3,10 +3,11 @@ import type { Cluster } from '../../cluster-interface/cluster.ts'
 import { buildsOf, descendantsOf } from '../../state/core/references.ts'
 import { isBuildInUse } from '../../state/images/kernels.ts'
 
-/** Stops the builds that only a stopped experiment has waited for. An environment's build also serves later jobs. */
+/** Stops the builds that only a stopped experiment has waited for. Those of an environment or a session will be used again. */
 export async function stopUnusedBuilds(cluster: Cluster, actor: Actor, id: string): Promise<void> {
   const stopped = cluster.state().workloads.get(id)
-  for (const { owner, spec } of stopped ? [stopped, ...descendantsOf(cluster.state(), id)] : [])
+  if (!stopped || stopped.session) return
+  for (const { owner, spec } of [stopped, ...descendantsOf(cluster.state(), id)])
     // A build uses those below it.
     for (const build of buildsOf(spec).toReversed()) {
       const row = cluster.state().workloads.get(build)
