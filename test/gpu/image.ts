@@ -37,7 +37,8 @@ export async function importImage(python: string): Promise<string> {
     ],
     { stdio: ['ignore', 'pipe', 'inherit'] },
   )
-  const changes = `ENV PATH=${path.dirname(python)}:/usr/local/nvidia/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`
+  // A compiler in /usr/local/bin can be a script that needs files outside the image.
+  const changes = `ENV PATH=${path.dirname(python)}:/usr/local/nvidia/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin`
   const query = new URLSearchParams({ fromSrc: '-', repo: 'localhost/torch', changes })
   const answer = await askDocker('POST', `/images/create?${query.toString()}`, tar.stdout)
   const id = /sha256:\w{64}/.exec(answer)?.[0]

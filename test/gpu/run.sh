@@ -11,7 +11,7 @@ fail() {
 
 if [ -z "${SUBMARINE_GPU_DIRECTORY:-}" ]; then
   [ "$(id -u)" = 0 ] || fail 'The suite starts a Docker Engine. Run it as root.'
-  [ "$*" = bench ] || nvidia-smi -L >/dev/null || fail 'nvidia-smi finds no GPU. Install the driver.'
+  [[ $* == bench* ]] || nvidia-smi -L >/dev/null || fail 'nvidia-smi finds no GPU. Install the driver.'
   python3 -c 'import torch' || fail 'python3 has no PyTorch. Activate an environment that has it.'
   SUBMARINE_GPU_DIRECTORY=$(mktemp -d "${TMPDIR:-/var/tmp}/gpu-XXXXXX")
   export SUBMARINE_GPU_DIRECTORY
