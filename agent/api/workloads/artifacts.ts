@@ -21,14 +21,13 @@ import {
   archiveDownload,
   type Download,
   fileDownload,
-  listTree,
   pageOfTree,
   started,
   type TreeQuery,
 } from '../tree-files.ts'
 import { replicaCount } from '../../state/storage/replication.ts'
 import { codeTask } from '../../../contract/api/routes/files.ts'
-import { codeDiff, jobWithCode, openJobCode, uploadedTar } from './code.ts'
+import { codeDiff, jobWithCode, listJobCode, openJobCode, tarName, uploadedTar } from './code.ts'
 import { joinLocks, locksOf } from './locks.ts'
 
 interface Selection extends TreeQuery {
@@ -72,9 +71,9 @@ export function createArtifacts(deps: ServiceDeps) {
     /** Lists outputs. The first page of a running task is preceded by a sync, if that is quick. */
     async list(actor: Actor, ref: string, query: PageQuery & Selection): Promise<Page<Artifact>> {
       if (query.task === codeTask) {
-        const view = await codeOf(actor, ref)
-        const { items, next_page_token } = await listTree(view, query)
-        const common = { task: codeTask, attempt: 0, copies: view.tree.holders.length }
+        const job = await jobWithCode(deps, actor, ref, 'artifact:read')
+        const { items, next_page_token, copies } = await listJobCode(deps, job, query)
+        const common = { task: codeTask, attempt: 0, copies }
         const resource_version = cluster.status().applied
         return { items: items.map((entry) => ({ ...common, ...entry })), next_page_token, resource_version }
       }
@@ -82,6 +81,9 @@ export function createArtifacts(deps: ServiceDeps) {
     },
     async file(actor: Actor, ref: string, task: string, path: string, sha256?: string): Promise<Download> {
       checkPathParameter(ArtifactPath, path, 'path')
+      const isTar = task === codeTask && path === tarName
+      const tar = isTar && uploadedTar(deps, await jobWithCode(deps, actor, ref, 'artifact:read'))
+      if (tar) return tar
       const find = await finder(actor, ref, task)
       const { view, entry } = await find({ path, sha256 })
       return fileDownload(view, entry)

@@ -11,7 +11,7 @@ import { TreeView } from '../../store/trees/view.ts'
 import { timeSlices } from '../../time/time-slices.ts'
 import { experimentToRead, mayRunCodeOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
-import type { Download } from '../tree-files.ts'
+import { type Download, listTree } from '../tree-files.ts'
 
 const maxRecordBytes = 16 * 1024 ** 2
 
@@ -43,9 +43,31 @@ function uploadOf(state: State, { name, spec }: WorkloadRow) {
 export async function openJobCode({ cluster, blobs }: ServiceDeps, row: WorkloadRow): Promise<TreeView> {
   const { sha256, holders, tree } = uploadOf(cluster.state(), row)
   if (tree) return TreeView.open(blobs, { sha256, holders })
-  throw new ProblemError('unsupported', `The code of ${row.name} is one tar file, which cannot be listed.`, {
-    hint: `Use \`submarine experiment download ${row.id} --code --archive FILE\`.`,
-  })
+  throw new ProblemError(
+    'unsupported',
+    `The code of ${row.name} is one tar file, whose files cannot be read one by one.`,
+    {
+      hint: `Use \`submarine experiment download ${row.id} --code --archive FILE\`.`,
+    },
+  )
+}
+
+/** Code that was uploaded as a tar file is listed as this one file. */
+export const tarName = 'code.tar'
+
+export async function listJobCode(
+  deps: ServiceDeps,
+  row: WorkloadRow,
+  query: Parameters<typeof listTree>[1],
+) {
+  const { sha256, holders, tree, bytes } = uploadOf(deps.cluster.state(), row)
+  const mtime_us = Date.parse(row.created_at) * 1000
+  const tar = { path: tarName, type: 'file', mode: 0o644, mtime_us, bytes, sha256 } as const
+  const page =
+    tree || (query.path ?? tarName) !== tarName
+      ? await listTree(await openJobCode(deps, row), query)
+      : { items: [tar], next_page_token: null }
+  return { ...page, copies: holders.length }
 }
 
 /** Returns the code if it was uploaded as a tar file. Throws ProblemError `not_found`. */

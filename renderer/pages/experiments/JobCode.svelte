@@ -24,7 +24,7 @@
 
 {#if experiment.spec.code?.upload}
   {#key id}
-    <FileBrowser source={artifactSource(api, id, codeTask)} label={t.code}>
+    <FileBrowser source={artifactSource(api, id, codeTask)} label={t.code} parameter="code">
       {#snippet empty()}<p class="muted">{t.noCode}</p>{/snippet}
     </FileBrowser>
   {/key}

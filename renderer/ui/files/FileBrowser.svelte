@@ -24,6 +24,8 @@
     source: FileSource
     /** The name of the root directory. */
     label: string
+    /** The URL parameter with the open path. Two browsers of one page need different ones. */
+    parameter?: string
     /** The files are read again when this value changes. */
     version?: unknown
     /** Whether to read the files again every ten seconds while the page is visible. */
@@ -35,9 +37,9 @@
     /** Adds a delete button to each entry. */
     remove?: ((path: string) => void) | undefined
   }
-  const { source, label, version, live = false, empty, footer, remove }: Props = $props()
+  const { source, label, parameter = 'path', version, live = false, empty, footer, remove }: Props = $props()
   const { router } = getConsole()
-  const path = $derived(router.query('path'))
+  const path = $derived(router.query(parameter))
   /** The tokens of the pages that led to the current one. */
   let pages = $state.raw<{ path: string; tokens: readonly string[] }>()
   const tokens = $derived(pages?.path === path ? pages.tokens : [])
@@ -67,7 +69,8 @@
   /** A page token may have expired, so this returns to the first page. */
   const retry = () => (token ? turnTo([]) : void refresh())
   const hrefOf = (to: string) =>
-    location.pathname + searchOf({ ...Object.fromEntries(new URLSearchParams(router.search)), path: to })
+    location.pathname +
+    searchOf({ ...Object.fromEntries(new URLSearchParams(router.search)), [parameter]: to })
 </script>
 
 <Card flush>

@@ -50,8 +50,10 @@ _MOST_DIFF_BYTES = 1024**2
 _MOST_PATH_CHARACTERS = 24_000
 _MOST_CHANGES, _MOST_UNTRACKED, _MOST_CONTENTS = 10_000, 10_000, 200
 #: Lists the last commits that changed Python code or its dependencies. A partial clone must not download trees for it.
-_CODE_HISTORY = """-c protocol.allow=never --no-literal-pathspecs rev-list --timestamp --max-count=30
+_CODE_HISTORY = """-c protocol.allow=never --no-literal-pathspecs log --max-count=100 --no-show-signature
+    --format=%x01%ct -z --name-only --no-renames --no-follow --no-color --relative --root
     --ignore-missing HEAD ^HEAD~300 -- *.py *requirements* pyproject.toml env*.y*ml""".split()
+_MOST_HISTORY_NAMES = 5000
 _MAX_SKIPPED = 5000
 _UNLISTED = ".git .submarine __pycache__ .mypy_cache .ipynb_checkpoints".split()
 _TAG_FILTERS = ["", "--tags", "--tags --match=*[0-9]*", "--tags --match=v[0-9]*"]
@@ -71,7 +73,7 @@ def upload_code(directory: str | os.PathLike[str], *, client: Client | None = No
     code: Json = {}
     records = {"skipped.json": _skipped_record(skipped)} if skipped else {}
     if commit := run_git(root, "rev-parse", "HEAD"):
-        code["git"] = {"commit": commit, "dirty": bool(run_git(root, "status", "--porcelain", "--", "."))}
+        code["git"] = {"commit": commit, "dirty": bool(run_git(root, "status", "--porcelain", "-unormal", "--", "."))}
         if branch := run_git(root, "branch", "--show-current"):
             code["git"]["branch"] = branch[:256]
         may_show = partial(_may_show, root, set(files), *_own_rules(root))
@@ -140,13 +142,21 @@ def _read_record(root: Path, commit: str, may_show: Callable[[str], bool]) -> by
         changes.append({"path": encode_name(name), "mode": mode, "base64": content})
     url = text("config", "--get", "remote.origin.url").strip()
     untracked = text("ls-files", "-z", "--others", "--exclude-standard").split("\0")[:-1]
+    commits = [re.split("\0\n?", one) for one in text(*_CODE_HISTORY).split("\x01")[1:101]]
+    files: list[list[str]] = []
+    names_left = _MOST_HISTORY_NAMES
+    for fields in commits:
+        names = [name for name in fields if name.endswith(".py")][:names_left]
+        names_left -= len(names)
+        files.append([name for name in names if may_show(name)])
     record = {
         "commit": text("cat-file", "commit", commit),
         "descriptions": [text("describe", "--long", "--always", *one.split(), commit).strip() for one in _TAG_FILTERS],
         "origin": "" if re.search(r"\s|::", url) else re.sub(r"^(?!git@)([\w+]+://)?.*@|[?#].*", r"\1", url),
         "untracked": [encode_name(name) for name in untracked if may_show(name)][:_MOST_UNTRACKED],
         "changes": changes,
-        "times": [int(line.split()[0]) for line in text(*_CODE_HISTORY).splitlines()],
+        "times": [int(fields[0]) for fields in commits],
+        "files": files,
     }
     return json.dumps(record, ensure_ascii=False, separators=(",", ":")).encode()
 
