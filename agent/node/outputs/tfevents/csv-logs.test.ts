@@ -67,7 +67,7 @@ it('reads a log that is longer than one window', async () => {
   expect(await read()).toEqual(rows.map((_, step) => `loss ${step} ${step / 8}`))
 })
 
-it('ignores other tables, and an uploaded log until the script writes it', async () => {
+it('ignores CSV files that are not logs, and an uploaded log until the script changes it', async () => {
   const { write, read, baseline } = await rig()
   await write('training.log', 'epoch,loss\r\n0,9\r\n')
   await baseline()
@@ -79,7 +79,7 @@ it('ignores other tables, and an uploaded log until the script writes it', async
   expect(await read()).toEqual(['loss 0 1'])
 })
 
-it('makes no second run of the log of a resumed job', async () => {
+it('creates no second run from the CSV log that a resumed job inherits', async () => {
   const { write, read } = await rig('exp-earlier')
   await utimes(await write('logs/version_0/metrics.csv', 'loss,step\r\n3,0\r\n'), 1000, 1000)
   await write('logs/version_1/metrics.csv', 'loss,step\r\n2,1\r\n')

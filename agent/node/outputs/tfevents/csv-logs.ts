@@ -54,7 +54,7 @@ export class CsvLog {
   readonly #name: string
   #header: Header | undefined
   #offset = 0
-  /** The bytes before the offset. They differ if the file was written anew, as Lightning does for each new column. */
+  /** The bytes before the offset. They differ if the file was rewritten, as Lightning does for each new column. */
   #tail: Buffer = Buffer.alloc(0)
 
   constructor(path: string) {
