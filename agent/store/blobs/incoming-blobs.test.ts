@@ -169,10 +169,12 @@ describe('a file that several nodes need', () => {
 
     let release = () => undefined as void
     const gate = new Promise<void>((resolve) => (release = resolve))
-    const slow = async () => (await gate, Readable.from([content]))
+    let isAsked = false
+    const slow = async () => ((isAsked = true), await gate, Readable.from([content]))
     const { body } = await (incoming.get('c') as Incoming).read(sha256, content.length, [], undefined, slow)
     const got = buffer(body)
-    await until(() => exists('c'))
+    // The download creates its file before it checks the space, and asks its source after that.
+    await until(() => isAsked)
     rig.agent('c').space.full = true
     await rig.agent('c').blobs.downloads.sweep()
     rig.agent('c').space.full = false
