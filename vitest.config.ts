@@ -1,6 +1,11 @@
 import { defineConfig } from 'vitest/config'
 import { SkipReport } from './test/setup/skips.ts'
 
+export const system = [
+  'test/{cluster,docker,e2e,isolation,packaging}/**/*.test.ts',
+  '{raft,contract,agent,client,onboarding,cli,main,resources}/**/*.system.test.ts',
+]
+
 /** Slow or peripheral system tests, which `npm run test:system` runs only with `--full` or a filter. */
 export const extended = [
   'resources/demo/train.system.test.ts',
@@ -40,10 +45,7 @@ export default defineConfig({
           ...serial,
           name: 'system',
           env,
-          include: [
-            'test/{cluster,docker,e2e,isolation,packaging}/**/*.test.ts',
-            '{raft,contract,agent,client,onboarding,cli,main,resources}/**/*.system.test.ts',
-          ],
+          include: system,
           exclude: extended,
         },
       },

@@ -1,41 +1,33 @@
-/**
- * The suites of .ci/gate, in the order in which they run. Every other suite is a compatibility suite. `SUITE.FILE` takes
- * one test file out of an interop suite. docs/testing.md says what belongs here.
- */
-export const gate: readonly string[] = [
-  // The steps of .ci/run.
-  'lint',
-  'types',
-  'unit',
+// The suites of .ci/gate. Every other suite is a compatibility suite. `SUITE.FILE` takes one test file out of an interop
+// suite. docs/testing.md says what belongs here.
+
+/** These run first, one at a time, because they use every CPU or measure delays. */
+export const alone: readonly string[] = ['lint', 'types', 'unit', 'isolation']
+
+/** These wait for much of their time, so two run at once. The long ones are first, so that no CPU idles at the end. */
+const paired: readonly string[] = [
   'system',
-  'quick-interop',
-
-  // Upgrades.
-  'packaging',
-  'upgrade',
-  'journey',
-
-  // Isolation.
-  'isolation',
-  'containers',
-  'nfs',
-
-  // Data loss.
-  'recovery',
-  'cluster',
-  'chaos',
-  'proofs',
   'semester',
+  'upgrade',
   'outages',
+  'vm.reboots',
+  'cluster',
+  'containers',
+  'recovery',
+  'guide',
+  'proofs',
+  'journey',
+  'chaos',
+  'quick-interop',
+  'packaging',
   'training',
+  'tracking.outage',
+  'tracking.mlflow-clients',
   'notebooks.outage',
   'storage.backup',
-  'storage.outputs',
-  'tracking.mlflow-clients',
-  'tracking.outage',
   'wandb.failures',
-  'vm.reboots',
-
-  // The commands of the documentation.
-  'guide',
+  'storage.outputs',
+  'nfs',
 ]
+
+export const gate: readonly string[] = [...alone, ...paired]

@@ -1,16 +1,19 @@
 // The runner of .ci/gate, .ci/compatibility and .ci/full. The first argument is the script's name.
+import { execFileSync } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import path from 'node:path'
+import pMap from 'p-map'
 import { type Column, table } from '../../cli/output/table.ts'
 import { misused, readArguments } from '../setup/arguments.ts'
 import { changedFiles, commitOf, selectSuites } from './changes.ts'
+import { alone } from './gate.ts'
 import { programs } from './programs.ts'
 import { minutes, renderReport } from './report.ts'
 import { hasPassed, type Options, type Result, runSuite, savedResult } from './run.ts'
-import { reportFile, root, suites } from './suites.ts'
+import { reportFile, root, type Suite, suites } from './suites.ts'
 
 const usage = `Usage: .ci/gate [SUITE…]           Run the gate. A suite that has failed on this commit stays failed.
        .ci/compatibility [SUITE…]  Run the compatibility suites, retry a failure once, and update ${reportFile}
@@ -97,23 +100,34 @@ async function updateReport(result: Result): Promise<void> {
   await writeFile(file, renderReport(programs, suites, [result], await readFile(file, 'utf8')))
 }
 
+async function resultOf(suite: Suite): Promise<Result> {
+  const result = await (values.report ? savedResult(suite.name, options) : runSuite(suite, options))
+  if (script === 'compatibility') await updateReport(result)
+  return result
+}
+
+/** Downloads and builds what most suites need. Otherwise each would do so, and two would build the console at once. */
+function prepareSuites(): void {
+  const node = (file: string) => execFileSync(process.execPath, [file], { cwd: root, encoding: 'utf8' })
+  console.log(`=== prepare\n${node('test/prepare.js')}`)
+  process.env['SUBMARINE_TEST_CLI'] ??= node('test/setup/packaged-agent.ts').trim()
+}
+
 if (values.list) for (const { name } of chosen) console.log(name)
 else if (chosen.length) {
+  const started = performance.now()
   if (!values.report) await prepareRun()
-  const results = []
-  for (const suite of chosen) {
-    const result = await (values.report ? savedResult(suite.name, options) : runSuite(suite, options))
-    if (script === 'compatibility') await updateReport(result)
-    results.push(result)
-  }
+  const paired = script === 'gate' && !values.report ? chosen.filter(({ name }) => !alone.includes(name)) : []
+  const single = chosen.filter((suite) => !paired.includes(suite))
+  const results = await pMap(single, resultOf, { concurrency: 1 })
+  if (paired.length > 1 && !stop.signal.aborted) prepareSuites()
+  results.push(...(await pMap(paired, resultOf, { concurrency: 2 })))
   const totals = [...Map.groupBy(results, ({ status }) => status)].map(
     ([status, all]) => `${all.length} ${status}`,
   )
-  const seconds = results.reduce((sum, result) => sum + result.seconds, 0)
+  const took = values.report ? '' : ` (${minutes((performance.now() - started) / 1000)})`
   console.log(`\n${table(columns, results)}`)
-  console.log(
-    `${results.length} of ${own.length} suites on ${commitOf(root)}: ${totals.join(', ')} (${minutes(seconds)})`,
-  )
+  console.log(`${results.length} of ${own.length} suites on ${commitOf(root)}: ${totals.join(', ')}${took}`)
   const maySkip = ({ name, status }: Result) =>
     status === 'skipped' && script !== 'gate' && !names.includes(name)
   process.exit(results.every((result) => hasPassed(result) || maySkip(result)) ? 0 : 1)

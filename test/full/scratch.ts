@@ -25,7 +25,7 @@ export async function runInScratch(
   { cwd, log, signal }: { cwd: string; log: string; signal: AbortSignal },
 ): Promise<boolean> {
   // The record lets the next run clean up if this one is killed.
-  const record = path.join(cwd, 'test-results/scratch')
+  const record = path.join(cwd, 'test-results', `${path.basename(log, '.log')}.scratch`)
   const abandoned = read(record)
   if (new RegExp(`^${prefix}\\w{6}$`).test(abandoned)) await remove(abandoned)
   const scratch = await mkdtemp(prefix)

@@ -1,7 +1,7 @@
 // All suites. An interop suite names the paths that it covers in its own suite.json.
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { extended } from '../../vitest.config.ts'
+import { extended, system } from '../../vitest.config.ts'
 import { readSuites } from '../interop/suites.js'
 import { gate } from './gate.ts'
 
@@ -45,11 +45,23 @@ const groups: Record<string, { tests: string; covers: string }> = {
     covers: `agent/submitters/ agent/kinds/compute/ agent/controllers/remote agent/node/runtimes/remote/
       agent/node/environment/ agent/node/launch/ container/remote/ renderer/kinds/compute/`,
   },
+  endpoints: {
+    tests: 'test/cluster/{gateway,serve}.*',
+    covers: 'agent/gateway/ agent/kinds/endpoint/ cli/commands/serving/',
+  },
+  network: {
+    tests: 'test/cluster/{addresses,host-names}.*',
+    covers: 'agent/peers/ agent/pki/ agent/net/',
+  },
   cluster: {
     tests: 'test/cluster/** cli/mirror/*',
     covers: `agent/cluster/ agent/cluster-interface/ agent/compose/ agent/controllers/ agent/peers/ agent/pki/ agent/net/ agent/gateway/
       agent/tracking/ agent/kinds/endpoint/ agent/kinds/schedule/ agent/api/cluster/ agent/api/workloads/
       agent/node/runtimes/process/ cli/commands/cluster/ cli/code-upload/ cli/mirror/ cli/transfer/ client/ sdk/python/`,
+  },
+  images: {
+    tests: 'test/docker/{base-image,engine,image-archives,images,usual-images}.*',
+    covers: 'agent/kinds/images/ agent/node/launch/ agent/node/runtimes/docker/',
   },
   containers: {
     tests: 'test/docker/**',
@@ -67,10 +79,10 @@ const groups: Record<string, { tests: string; covers: string }> = {
     covers: `main/ client/ renderer/pages/connect/ renderer/pages/hosts/ resources/console-package/ electron-builder.yml`,
   },
   console: { tests: 'test/e2e/**', covers: 'renderer/ agent/http/static agent/http/listeners agent/pki/' },
+  mini: { tests: 'test/packaging/mini.*', covers: 'resources/mini/ resources/agent-package/' },
   packaging: {
     tests: 'test/packaging/**',
-    covers: `agent/upgrade/ agent/daemon/ agent/state/ agent/store/data-directory/ resources/agent-package/
-      resources/mini/`,
+    covers: `agent/upgrade/ agent/daemon/ agent/state/ agent/store/data-directory/ resources/agent-package/`,
   },
   onboarding: { tests: 'test/onboarding/**', covers: 'onboarding/ cli/hosts/ resources/agent-package/' },
   chaos: {
@@ -82,7 +94,14 @@ const groups: Record<string, { tests: string; covers: string }> = {
 }
 
 const groupOf = (file: string) =>
-  Object.values(groups).find(({ tests }) => words(tests).some((pattern) => path.matchesGlob(file, pattern)))
+  Object.entries(groups).find(([, { tests }]) =>
+    words(tests).some((pattern) => path.matchesGlob(file, pattern)),
+  )?.[0]
+
+/** The system files of .ci/run, without those that another suite of the gate runs whole. */
+const otherSystemTests = globSync(system, { cwd: root, exclude: extended })
+  .filter((file) => !slowSystemTests.includes(file) || !gate.includes(groupOf(file) ?? ''))
+  .sort()
 
 const step = (name: string, command: string) => ({ name, command, files: [], covers: [] })
 
@@ -107,11 +126,11 @@ const defined: Omit<Suite, 'kind'>[] = [
   step('lint', 'npm run lint'),
   step('types', 'npm run types'),
   step('unit', 'npm test'),
-  step('system', 'npm run test:system'),
+  step('system', `SUBMARINE_TEST_QUICK=1 npm run test:system -- ${otherSystemTests.join(' ')}`),
   step('quick-interop', 'npm run test:interop -- --quick'),
   step('typed-eslint', 'LINT_FULL=1 npm run lint:eslint'),
   ...Object.entries(groups).map(([name, group]) => {
-    const files = slowSystemTests.filter((file) => groupOf(file) === group)
+    const files = slowSystemTests.filter((file) => groupOf(file) === name)
     return { name, command: `npm run test:system -- ${files.join(' ')}`, files, covers: words(group.covers) }
   }),
   {

@@ -3,6 +3,7 @@ import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { extended, system } from '../../vitest.config.ts'
 import { changedFiles, selectSuites } from '../full/changes.ts'
 import { programs } from '../full/programs.ts'
 import { renderReport } from '../full/report.ts'
@@ -42,8 +43,12 @@ it('has the checks of .ci/run in the gate', () => {
   const steps = readFileSync(path.join(root, '.ci/run'), 'utf8')
     .replaceAll(' --silent', '')
     .match(/npm .*/g)
-  const gate = suites.filter(({ kind }) => kind === 'gate')
-  expect(gate.slice(0, steps?.length).map(({ command }) => command)).toEqual(steps)
+  const gate = suites.filter(({ kind }) => kind === 'gate').map(({ command }) => command)
+  expect(steps?.filter((step) => !gate.includes(step))).toEqual(['npm run test:system'])
+  const named = gate.flatMap((command) => command.split(' '))
+  const files = globSync(system, { cwd: root, exclude: extended })
+  expect(files).toContain('test/cluster/loss.test.ts')
+  expect(files.filter((file) => named.filter((word) => word === file).length !== 1)).toEqual([])
 })
 
 it('has the current list of programs on its page, which `.ci/compatibility --report` writes', () => {
