@@ -41,7 +41,7 @@ export function changesOf(
     if (workload !== undefined) experiments.add(workload)
     const left = holderOf(was)
     const taken = holderOf(is)
-    if (left !== taken || !was?.saving !== !is?.saving)
+    if (left !== taken || !was?.saving !== !is?.saving || was?.suspension !== is?.suspension)
       for (const node of [left, taken]) if (node !== null) nodes.add(node)
   }
   for (const task of retimed(changed, before, after)) if (task.gpus.length && task.node) nodes.add(task.node)

@@ -32,6 +32,7 @@ import { isOnStorage } from '../state/storage/output-storage.ts'
 import { intactHolders, replicaCount, targetReplicas } from '../state/storage/replication.ts'
 import { isSavable, unsavedOf } from '../state/tasks/unsaved.ts'
 import { unhealthyText } from '../state/nodes/node-health.ts'
+import { isSuspended, shownReason, suspensionOn } from '../state/tasks/suspended.ts'
 
 type LiveNodes = ReadonlyMap<string, NodeLiveness>
 
@@ -57,7 +58,7 @@ export function taskView(state: State, row: TaskRow, live?: LiveNodes): Task {
     role: row.role,
     index: row.index,
     state: row.state,
-    reason: reasonView(row.reason),
+    reason: reasonView(shownReason(row)),
     attempt: row.attempt,
     node: row.node,
     node_name: nameOf(row.node),
@@ -78,6 +79,7 @@ export function taskView(state: State, row: TaskRow, live?: LiveNodes): Task {
       ...(artifacts.as_of && { saved_at: artifacts.as_of }),
     },
     ...(row.saving && { saving: true }),
+    ...(isSuspended(row) && !row.saving && { suspended: true }),
     ...transferOf(row, live),
     ...(row.state === 'Running' && { safe_copy_at: safeCopyOf(state, artifacts)?.as_of ?? null }),
     ...(unsaved.length > 0 && { unsaved }),
@@ -129,6 +131,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
   const views = tasks.map((task) => taskView(state, task, live))
   const warning = currentWarning(state, row)
   const quotaTeam = quotaTeamOf(row)
+  const summary = summarizeTasks(views)
   return {
     id: row.id,
     name: row.name,
@@ -147,7 +150,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     ...(row.parent && { parent: row.parent }),
     ...(row.flow && { progress: row.flow.progress }),
     state: row.state,
-    reason: reasonView(row.reason),
+    reason: (summary.suspended && views.find(({ suspended }) => suspended)?.reason) || reasonView(row.reason),
     stop_requested: row.stop_requested,
     created_at: row.created_at,
     started_at: row.started_at,
@@ -155,7 +158,7 @@ export function experimentView(state: State, row: WorkloadRow, live?: LiveNodes)
     limit_seconds: tasks.length ? limitOf(state, row) : null,
     ...(warning && { time_limit_at: warning.ends_at }),
     sharing: sharingOf(row),
-    ...summarizeTasks(views),
+    ...summary,
     tasks: views,
     resource_version: workloadVersion(row, tasks),
   }
@@ -192,6 +195,7 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
   const live = livenessOf(cluster, row.id, state)
   const gaps = networkGaps(state, row, live.usage)
   const unhealthy = unhealthyText(row)
+  const suspension = suspensionOn(state, row)
   const faults = [
     ...(unhealthy ? [unhealthy] : []),
     ...deviceFaults(state, row),
@@ -218,6 +222,7 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
     fault_texts: faults,
     network_gaps: gaps.map((text) => render(text)),
     network_gap_texts: gaps,
+    ...(suspension && { suspension: reasonView(suspension) }),
     gpus_pooled: [...row.gpus],
     gpus_held: holders.flatMap((task) =>
       task.gpus.map((uuid) => ({ uuid, task: task.id, holder: gpuHolder(state, task) })),

@@ -53,6 +53,8 @@ import { UnsavedAccess } from '../node/outputs/unsaved/access.ts'
 import { UnsavedDirectories } from '../node/attempt/unsaved-directories.ts'
 import type { TransferMeter } from '../node/host/transfer-meter.ts'
 import { NodeHealth } from '../node/watch/node-health.ts'
+import { nodeBind } from '../node/runtimes/docker/gpu-state.ts'
+import { SuspendTest } from '../node/watch/suspend-test.ts'
 
 /** After this long without a heartbeat response, a follower checks its state's age with a read barrier. */
 const heartbeatSilenceMs = 3_000
@@ -84,10 +86,9 @@ export async function openHost(
   const syncRequests: SyncRequests = new Map()
   const owner = { cluster: folder.identity.cluster, node: cluster.self.node }
   const report = () => void reporter.check()
+  const probe = new GpuProbe(owner)
   const attachment =
-    engine && !demoGpus
-      ? new GpuAttachment({ engine, probe: new GpuProbe(owner), log, onRecovery: report })
-      : undefined
+    engine && !demoGpus ? new GpuAttachment({ engine, probe, log, onRecovery: report }) : undefined
   const gpus = gpuWatch(options, owner.node, runtimes, attachment, report)
   const hostNetwork = await watchHostNetwork({ started, address, folder }, cluster, report)
   const detect = async () => ({
@@ -170,6 +171,8 @@ export async function openHost(
     return measured
   }
   const gpuUse = (uuid: string) => measured?.gpus.find((gpu) => gpu.uuid === uuid)
+  // The first reading may have begun before this call.
+  const readGpu = async (uuid: string) => (await gpus.read().then(() => gpus.read())).usage.get(uuid)
   const leases = new LeaseGuard({
     cluster,
     dataDir,
@@ -222,7 +225,26 @@ export async function openHost(
         `containers cannot use the host's ${program}, so images need their own`,
       ),
     ).catch((error: unknown) => log.warn({ err: error }, 'failed to install the tools for containers'))
+    const suspendTest =
+      attachment &&
+      tools &&
+      new SuspendTest({
+        cluster,
+        log,
+        readGpu,
+        startContainer: async (uuid) =>
+          probe.start(await engine.client(), await attachment.request([uuid]), uuid, gpus.state, [
+            tools,
+            nodeBind,
+          ]),
+      })
+    if (suspendTest)
+      started.add(
+        every(period(10_000), () => suspendTest.check(gpuUse)),
+        (stop) => (stop(), suspendTest.cancel()),
+      )
     const options = {
+      freeGpus: async (uuids: readonly string[]) => suspendTest?.cancel(uuids),
       binds: tools ? [tools] : [],
       engine,
       owner,
@@ -296,6 +318,7 @@ export async function openHost(
     unsaved,
     unsavedAccess: new UnsavedAccess(cluster, unsaved, blobs),
     gpuUse,
+    readGpu,
     usage: () => measured,
     load,
   }

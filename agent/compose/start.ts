@@ -53,6 +53,7 @@ import { resetRequestedPassword } from './password-reset.ts'
 import { ImageBuilder } from '../node/image-build/builder.ts'
 import { startWarningWatch } from '../api/warnings/watch.ts'
 import { subjectOfName } from '../api/access/image-prefixes.ts'
+import { startFallbacks } from '../plan-loop/fallbacks.ts'
 
 /** Starts the background work, after all parts have been created. */
 export async function start(
@@ -170,6 +171,7 @@ function startServerWork(
     notificationController(services.notifications),
     upgradeController(cluster, log),
   ]
+  started.add(startFallbacks(cluster, log), (it) => it.stop())
   started.add(startYielder(cluster, loads, log), (it) => it.stop())
   started.add(new ControllerRunner({ cluster, controllers, log }), (it) => it.stop())
   for (const chore of startRetention({ cluster, tracking, blobs: blobStores.blobs }, services.trash, log))

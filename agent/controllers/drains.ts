@@ -2,7 +2,7 @@ import { message } from '../../contract/messages/cluster.ts'
 import type { CommandOf } from '../state/commands.ts'
 import type { NodeRow, State } from '../state/state.ts'
 import type { Controller } from './controller.ts'
-import { holdsCompute } from '../state/scheduling/allocations.ts'
+import { hasProcesses } from '../state/scheduling/allocations.ts'
 
 type Evict = CommandOf<'workload.evict'>
 
@@ -24,7 +24,7 @@ export const drainController: Controller = {
 function evictionsFrom(state: State, node: NodeRow): Evict[] {
   const commands = new Map<string, Evict & { tasks: string[] }>()
   for (const task of state.tasks.values()) {
-    if (task.node !== node.id || !holdsCompute(task) || task.evict || task.runtime === 'remote') continue
+    if (task.node !== node.id || !hasProcesses(task) || task.evict || task.runtime === 'remote') continue
     const command = commands.get(task.workload) ?? evictionFrom(node, task.workload)
     command.tasks.push(task.id)
     commands.set(task.workload, command)

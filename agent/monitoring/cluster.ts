@@ -6,6 +6,8 @@ import { queueOf, type Workload, workloads } from '../state/workloads/queries.ts
 import { replicaFamily } from './endpoints.ts'
 import { type Family, gauge, type Labels } from './family.ts'
 import type { Replication } from '../../contract/cluster/data.ts'
+import { isSuspended } from '../state/tasks/suspended.ts'
+import { allocatedPart } from '../state/scheduling/allocations.ts'
 
 const lives = ['ready', 'suspect', 'unreachable', 'unknown'] as const
 
@@ -137,8 +139,13 @@ function capacityFamilies(state: State): Family[] {
   const total = [...state.nodes.values()].reduce((sum, row) => add(sum, row.allocatable ?? nothing), nothing)
   const held = [...state.tasks.values()]
     .filter((task) => holdsResources(task.state) && !task.saving && task.runtime !== 'remote')
-    .reduce((sum, task) => add(sum, task.resources), nothing)
+    .reduce((sum, task) => add(sum, allocatedPart(task).resources), nothing)
   return [
+    count(
+      'suspended_tasks',
+      'Tasks that have released their GPU and retain their memory.',
+      state.tasks.count(isSuspended),
+    ),
     count('allocatable_gpus', 'Allocatable GPUs on all nodes.', total.gpu),
     count('allocated_gpus', 'GPUs allocated to tasks.', held.gpu),
     count('allocatable_cpu_cores', 'Allocatable CPUs on all nodes.', total.cpu),

@@ -57,7 +57,7 @@ export function trafficFamilies(
 export function replicaFamily(state: State): Family {
   const samples = reported(state).flatMap(({ id }) => {
     const replicas = Object.groupBy(replicasOf(state, id), (replica) => replica.state)
-    return (['pending', 'starting', 'ready', 'draining', 'failed'] as const).map((each) => ({
+    return (['pending', 'starting', 'ready', 'draining', 'suspended', 'failed'] as const).map((each) => ({
       labels: { endpoint: id, state: each },
       value: replicas[each]?.length ?? 0,
     }))

@@ -482,7 +482,9 @@ export class NodeReconciler {
   #stopOrder({ task, workload }: Desired): StopOrder | undefined {
     const graceSeconds = workload.kill_requested ? 0 : graceOf(workload, this.#timing)
     if (!workload.stop_requested)
-      return task.evict ? { cause: 'evicted', graceSeconds: task.evict.grace_seconds } : undefined
+      return task.evict && !task.evict.suspend
+        ? { cause: 'evicted', graceSeconds: task.evict.grace_seconds }
+        : undefined
     const { tasks } = this.#options.cluster.state()
     const peerFailed = !workload.spec.array && workload.tasks.some((id) => tasks.get(id)?.state === 'Failed')
     return { cause: peerFailed ? 'peer_failed' : 'requested', graceSeconds }

@@ -43,6 +43,7 @@ import { keepUse } from './watch/use.ts'
 import { EventCollector } from './outputs/tfevents/collector.ts'
 import { watchSave } from './outputs/slow-save.ts'
 import { noteHubCommits, watchHubCommits } from './watch/hub-commits.ts'
+import { SuspensionWatch } from './watch/suspension.ts'
 
 const crashNote =
   'The host lost power, crashed, or was rebooted without its agent. The last lines of this log, unsent metrics, and the ' +
@@ -255,6 +256,7 @@ export class TaskRunner {
     return Promise.allSettled([
       // This comes first, so that the others know whether the attempt is paused.
       leases && new LeasePause(attempt, found, ports, context, leases).watch(signal),
+      context.runtime.moveGpuState && new SuspensionWatch(attempt, found, ports, context, signal).watch(),
       stopWhenDue(attempt, found, context, this.#stop.signal, signal, drain),
       signalBeforeLimit(attempt, found, context, signal),
       watchHealth(attempt, found, ports, context, signal),

@@ -218,6 +218,7 @@ function failLost(tx: Transaction, { event, survivor }: NewGroup, node: string):
       token_sha256: null,
       finished_at: tx.at,
       ...(task.saving && { saving: null }),
+      ...(task.suspension && { suspension: null }),
     })
     taskEvent(tx, task, 'Failed', reason)
     failGang(tx, task.workload)

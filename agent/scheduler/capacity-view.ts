@@ -271,7 +271,8 @@ export class CapacityView {
   roomIfOpen(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
     const cpu = bound ? Math.min(bound.cpu, nodeCap.cpu) : nodeCap.cpu
     const memory = bound ? Math.min(bound.memory, nodeCap.memory) : nodeCap.memory
-    let fitCount = Math.min(mostOfOne, Math.floor(cpu / shape.cpu), Math.floor(memory / shape.memory))
+    let fitCount = Math.min(mostOfOne, Math.floor(cpu / shape.cpu))
+    if (shape.memory > 0) fitCount = Math.min(fitCount, Math.floor(memory / shape.memory))
     const disk = bound ? Math.min(bound.disk, nodeCap.disk) : nodeCap.disk
     if (shape.disk > 0) fitCount = Math.min(fitCount, Math.floor(disk / shape.disk))
     if (fitCount <= 0) return 0
@@ -309,10 +310,11 @@ export class CapacityView {
   #devices(shape: Shape, nodeCap: NodeCapacity, bound: Bound | undefined): string[] {
     if (shape.gpu === 0 && !shape.need?.share) return []
     const mayOpen = shape.need?.share === undefined || !bound || bound.gpu >= 1
-    const free = this.devicesFor(shape, nodeCap).free.filter(
+    const open = this.devicesFor(shape, nodeCap).free.filter(
       ({ uuid, occupants }) => !bound?.without.has(uuid) && (mayOpen || occupants > 0),
     )
     const count = Math.max(1, shape.gpu)
+    const free = count === 1 && open.length > 1 ? sparingSuspended(open, nodeCap) : open
     // Fill the fullest shared GPU first, so that an empty one stays for a larger share.
     if (shape.need?.share !== undefined)
       return free
@@ -327,6 +329,14 @@ export class CapacityView {
     )
     return chosen.map((at) => free[at]?.uuid ?? '')
   }
+}
+
+/** Leaves out the GPUs to which a suspended task may return, unless there is no other. */
+function sparingSuspended(devices: Device[], { occupants }: NodeCapacity): Device[] {
+  let others = devices
+  for (const { suspension } of occupants.values())
+    if (suspension) others = others.filter(({ uuid }) => uuid !== suspension.gpu)
+  return others.length ? others : devices
 }
 
 const isSameHold = (a: TaskRow, b: TaskRow) =>

@@ -14,6 +14,7 @@ import { Shapes } from './shape.ts'
 import { serversOf } from '../state/tasks/servers.ts'
 import { allocatedPart, holdsCompute } from '../state/scheduling/allocations.ts'
 import { backloggedNodes } from '../state/tasks/saving.ts'
+import { pendingPart } from '../state/tasks/suspended.ts'
 
 /** The tasks of a workload that hold resources. */
 export interface Live {
@@ -101,7 +102,9 @@ export class ClusterIndex {
     )
     this.lanes.set(
       id,
-      isHeldBack(row) ? undefined : workload && this.#entryOf(workload, tasks, row?.nominated?.exclusive),
+      isHeldBack(row)
+        ? undefined
+        : workload && this.#entryOf(workload, tasks.map(pendingPart), row?.nominated?.exclusive),
     )
     if (row?.nominated) this.nominated.add(id)
     else this.nominated.delete(id)
@@ -151,7 +154,7 @@ export class ClusterIndex {
       waitingSince: Math.max(createdAt, lastServed(tasks)),
       overdueAt: overdueAt(createdAt, first),
       span: endOf(workload, 0),
-      hasOwnCapacity,
+      hasOwnCapacity: hasOwnCapacity ?? (first.suspension ? true : undefined),
       running: tasks.filter(holdsCompute).length,
       storedReason: first.state === 'Queued' ? first.reason : null,
     }

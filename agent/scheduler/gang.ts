@@ -24,14 +24,17 @@ export interface Part {
 
 const waiting = ({ state }: TaskRow) => state === 'Accepted' || state === 'Queued'
 
-/** Returns the gangs of a workload whose unfinished tasks are all pending. */
+/** Whether a gang is a suspended task that waits for its own GPU. */
+export const resumes = ({ tasks }: Gang): boolean => !!tasks[0]?.suspension
+
+/** Returns the gangs of a workload whose unfinished tasks are all pending. Suspended tasks of an array come first. */
 export function waitingGangs(workload: Workload, tasks: readonly TaskRow[], shapes: Shapes): Gang[] {
   const gangs: Gang[] = []
   for (const all of gangsOf(workload, tasks)) {
     const open = all.filter((task) => !isFinal(task.state))
     if (open.length && open.every(waiting)) gangs.push(gangOf(workload, open, shapes))
   }
-  return gangs
+  return gangs.some(resumes) ? gangs.sort((a, b) => Number(resumes(b)) - Number(resumes(a))) : gangs
 }
 
 export function gangOf(workload: Workload, tasks: readonly TaskRow[], shapes: Shapes): Gang {

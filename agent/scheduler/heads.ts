@@ -2,7 +2,7 @@ import type { Command } from '../state/commands.ts'
 import type { State } from '../state/state.ts'
 import { holdFor, type Placed } from './backfill.ts'
 import type { ClusterIndex } from './cluster-index.ts'
-import type { Gang } from './gang.ts'
+import { type Gang, resumes } from './gang.ts'
 import { lastingBounds } from './holds.ts'
 import type { Hold } from './hold.ts'
 import type { HeldCapacity } from './held-capacity.ts'
@@ -70,7 +70,7 @@ export class Heads {
     const { workload } = gang
     if (held.holds.some(({ kind, owner }) => kind === 'nominated' && owner.id === workload.id))
       return { leave: verdicts.nominated() }
-    if (!overdue) this.#tried++
+    if (!overdue) this.#tried += Number(!resumes(gang))
     else if (this.#triedOverdue++ >= mostTried) return {}
     yield* calendar.prepare(workload)
     const reserved = held.reserved(workload)
@@ -85,6 +85,8 @@ export class Heads {
       leaving.add(victims.tasks)
       return { leave: verdicts.preempts(victims.names) }
     }
+    // A task that waits for one certain GPU must not use up the hold that protects large gangs.
+    if (resumes(gang)) return {}
     yield
     const hold = yield* holdFor(context, index, gang, { bounds: beyond, calendar, placed, overdue }, now)
     if (!hold) return {}

@@ -19,7 +19,7 @@ export interface Entry {
   readonly overdueAt: number
   /** The maximum run time, in ms. */
   readonly span: number
-  /** Replicas were drained for it, so it may fit although older entries with the same requests do not. */
+  /** Replicas were drained for it, or it is suspended, so it may fit although older entries with the same requests do not. */
   readonly hasOwnCapacity?: boolean | undefined
 }
 

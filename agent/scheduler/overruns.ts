@@ -5,6 +5,7 @@ import { billOf } from '../state/quotas/billing.ts'
 import type { ReservationRow, State, TaskRow } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads/queries.ts'
 import type { ClusterIndex } from './cluster-index.ts'
+import { holdsCompute } from '../state/scheduling/allocations.ts'
 
 export type Eviction = Omit<CommandOf<'workload.evict'>, 'type'>
 
@@ -43,7 +44,7 @@ const othersOf = (state: State, rows: readonly ReservationRow[], occupants: read
   occupants.flatMap((task) => {
     const workload = workloadOf(state, task.workload)
     const isTheirs = !workload || rows.some((row) => isHolder(row, workload))
-    return isTheirs || task.evict || task.saving ? [] : [{ task, workload }]
+    return isTheirs || task.evict || !holdsCompute(task) ? [] : [{ task, workload }]
   })
 
 const isEndless = ({ workload }: Other): boolean =>

@@ -6,7 +6,7 @@ import type { Placed } from './backfill.ts'
 import type { CapacityView, Take } from './capacity-view.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 import { waitedLong } from './aging.ts'
-import { endOf, type Gang, liesAnywhere } from './gang.ts'
+import { endOf, type Gang, liesAnywhere, resumes } from './gang.ts'
 import { Heads } from './heads.ts'
 import { HeldQuota } from './held-quota.ts'
 import { HeldCapacity } from './held-capacity.ts'
@@ -202,7 +202,12 @@ export class Pass {
     const hopeless = new Map<string, boolean>()
     turns.endAll(({ lane, head }) => {
       const gang = head.gangs[0]
-      if (!gang || !this.#reasonUpdates.isQuiet(lane) || waitedLong(head, this.#surroundings.now))
+      if (
+        !gang ||
+        resumes(gang) ||
+        !this.#reasonUpdates.isQuiet(lane) ||
+        waitedLong(head, this.#surroundings.now)
+      )
         return false
       let known = hopeless.get(lane.family)
       if (known === undefined)
@@ -244,6 +249,11 @@ export class Pass {
       // The next pass, which that placement triggers, knows the volume's node.
       if (gang.workload.volumes?.some(({ id }) => this.#attached.has(id))) break
       const verdict = this.#try(gang, head.running + placed === 0, !placed && turns.isOverdue(turn))
+      // The other tasks of an array do not need the GPU for which this one waits.
+      if (verdict && resumes(gang) && gang !== head.gangs.at(-1)) {
+        rest ??= [gang, verdict]
+        continue
+      }
       if (verdict) {
         if (verdict.first && this.#heads.mayBe(gang)) return { entry: head, gang, verdict }
         this.#refuse(turns, turn, gang, verdict)

@@ -2,6 +2,7 @@ import type { TaskRow } from '../state/state.ts'
 import type { Workload } from '../state/workloads/queries.ts'
 import { unlimitedMs } from '../state/scheduling/reserved.ts'
 import { endOf } from './gang.ts'
+import { isSuspended, limitCountsFrom } from '../state/tasks/suspended.ts'
 
 /** The latest time at which a running task releases its resources. */
 export interface Release {
@@ -78,9 +79,12 @@ function timed({ task, end }: { task: TaskRow; end: number }, now: number) {
   return { task, at: certain ? end : now + unlimitedMs, certain }
 }
 
-function naturalEnd(task: TaskRow, workload: Workload): number {
+/** Returns the latest end of a placed task in ms, or NaN if it has not started. */
+export function naturalEnd(task: TaskRow, workload: Workload): number {
   if (task.saving) return Date.parse(task.saving.since)
+  // It is ended as soon as other work needs its memory.
+  if (task.suspension && isSuspended(task)) return Date.parse(task.suspension.since)
   if (task.evict)
     return Date.parse(task.evict.at) + (workload.drain_seconds + task.evict.grace_seconds + 10) * 1000
-  return task.started_at === null ? NaN : endOf(workload, Date.parse(task.started_at))
+  return task.started_at === null ? NaN : endOf(workload, limitCountsFrom(task))
 }

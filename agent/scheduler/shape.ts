@@ -54,7 +54,11 @@ export class Shapes {
     )
   }
 
-  of(workload: Workload, task: Pick<TaskRow, 'role' | 'resources' | 'gpu'>): Shape {
+  of(workload: Workload, task: Pick<TaskRow, 'role' | 'resources' | 'gpu' | 'suspension'>): Shape {
+    if (task.suspension) {
+      const own: Constraint = { attribute: 'gpu.uuid', operator: '=', values: [task.suspension.gpu] }
+      return this.#intern({ ...workload, constraints: [...workload.constraints, own] }, task)
+    }
     if (this.#last?.workload !== workload || this.#last.role !== task.role)
       this.#last = { workload, role: task.role, shape: this.#intern(workload, task) }
     return this.#last.shape

@@ -3,6 +3,7 @@ import { billOf } from '../state/quotas/billing.ts'
 import type { TaskRow } from '../state/state.ts'
 import { gangsOf, type Workload } from '../state/workloads/queries.ts'
 import { priorityOf } from './lanes.ts'
+import { runningSince } from '../state/tasks/suspended.ts'
 
 /** A gang that could be preempted. */
 export interface VictimGang {
@@ -37,7 +38,8 @@ function victimGang(workload: Workload, tasks: readonly TaskRow[], preempted: Pr
   let billed = 0
   let billedSince = 0
   for (const task of tasks) {
-    const since = task.started_at === null || task.evict ? Infinity : Date.parse(task.started_at)
+    const began = runningSince(task)
+    const since = began === null || task.evict ? Infinity : Date.parse(began)
     youngest = Math.max(youngest, since)
     billed += billOf(task)
     billedSince += (billOf(task) * since) / 1000

@@ -18,6 +18,8 @@ import { ClusterIndex } from './cluster-index.ts'
 import type { Plan } from './pass.ts'
 import { planSteps } from './plan.ts'
 import type { Surroundings } from './surroundings.ts'
+import { pendingPart } from '../state/tasks/suspended.ts'
+import { suspendedTasks, withoutReservations } from './fallbacks.ts'
 
 /** Returns when an endpoint last needed at least this many replicas, in wall-clock ms. */
 export type NeededAt = (endpoint: string, replicas: number) => number
@@ -62,8 +64,10 @@ export function* findYield(
   const mayTake = (waiter: Waiter, offer: Offer) =>
     isDue(state, waiter, offer, now) && !awaitsFiles(state, waiter, offer, surroundings)
   if (!pending.some((waiter) => offers.some((offer) => mayTake(waiter, offer)))) return undefined
-  const draining = [...state.workloads.values()].filter((row) => row.replica && row.stop_requested)
-  const drained = without(state, draining)
+  const isLeaving = (row: WorkloadRow) =>
+    row.stop_requested || state.tasks.get(row.tasks[0] ?? '')?.evict?.cause === 'idle'
+  const draining = [...state.workloads.values()].filter((row) => row.replica && isLeaving(row))
+  const drained = without(withoutReservations(state, suspendedTasks(state)), draining)
   const startsAnyway = new Set((yield* placed(drained, surroundings, [])).map(({ workload }) => workload))
   const waiters = pending.filter(({ row }) => !startsAnyway.has(row.id))
   const only = (chosen: readonly Waiter[]) => ignoring(drained, new Set(waiters).difference(new Set(chosen)))
@@ -113,7 +117,7 @@ const readySince = ({ task }: Replica): number => Date.parse(task.server?.since 
 function waitersOf(state: State, now: number): Waiter[] {
   return [...state.workloads.values()].flatMap((row) => {
     if (isFinal(row.state) || row.stop_requested || Date.parse(row.nominated?.until ?? '') > now) return []
-    const tasks = row.tasks.flatMap((id) => state.tasks.get(id) ?? [])
+    const tasks = row.tasks.flatMap((id) => state.tasks.get(id) ?? []).map(pendingPart)
     if (row.spec.cluster || row.awaits_jobs || !tasks.some(waits)) return []
     const served = tasks.map(
       ({ started_at, past }) => started_at ?? past?.at(-1)?.finished_at ?? row.created_at,

@@ -67,6 +67,7 @@ import { stopFormerMembers, stopTeamWork } from './users/team-work.ts'
 import { addModelNotes } from './workloads/model-notes.ts'
 import { oldSettingRules } from '../migrations/rows/setting-rules.ts'
 import { migrateRows } from '../migrations/rows/steps.ts'
+import { suspensionRules } from './tasks/suspension.ts'
 
 /** These rules check every invariant of the cluster. */
 const rules: Rules<Command> = {
@@ -142,6 +143,7 @@ const rules: Rules<Command> = {
   'workload.resume_notes': addResumeNotes,
   'workload.model_notes': addModelNotes,
   'task.synced': synced,
+  ...suspensionRules,
   ...unsavedRules,
   ...outputDeletionRules,
   'holders.update': holders.update,

@@ -140,7 +140,7 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     ['owner', plain(e.owner)],
     [
       'state',
-      terminal.paint(stateStyle[e.state], e.state) +
+      (e.suspended ? terminal.paint('yellow', 'Suspended') : terminal.paint(stateStyle[e.state], e.state)) +
         (e.saving ? ' (saving)' : '') +
         (e.stop_requested && !isFinal(e.state) ? ' (stop requested)' : ''),
     ],
@@ -336,6 +336,7 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
     ['memory', i ? formatBytes(i.memory) : '-'],
     ['disk', (disk ?? '-') + (n.usage?.disk_low ? ' DISK LOW' : '')],
     ['gpus', gpuSummary(n)],
+    ...(n.suspension ? [['suspension', plain(n.suspension.message)] as [string, string]] : []),
     ['docker', i?.docker ? `${i.docker.version} (API ${i.docker.api})` : 'none'],
     ['runtimes', i?.runtimes.join(', ') ?? '-'],
     ['allocatable', n.allocatable ? resourcesText(n.allocatable) : '-'],

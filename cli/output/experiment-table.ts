@@ -23,14 +23,15 @@ export const stateOf = (
   {
     state,
     saving,
+    suspended,
     oom_killed,
     warnings,
     time_limit_at,
     idle,
-  }: Pick<ExperimentSummary, 'state' | 'saving' | 'oom_killed' | 'warnings' | 'time_limit_at'> &
+  }: Pick<ExperimentSummary, 'state' | 'saving' | 'suspended' | 'oom_killed' | 'warnings' | 'time_limit_at'> &
     Partial<Pick<ExperimentSummary, 'idle'>>,
 ): string =>
-  terminal.paint(stateStyle[state], state) +
+  (suspended ? terminal.paint('yellow', 'Suspended') : terminal.paint(stateStyle[state], state)) +
   (saving ? ' (saving)' : '') +
   (time_limit_at ? terminal.paint('yellow', ' (near time limit)') : '') +
   (idle ? terminal.paint('yellow', ` (GPUs idle for ${ago(idle.since)})`) : '') +

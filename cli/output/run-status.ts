@@ -177,7 +177,9 @@ export function stateLine(e: Experiment, warnings = warningsOf(e)): string {
   const reason = e.reason && (failedTasksText(e) ?? shortReason(e.reason) ?? e.reason.message)
   // The hint of a failure can repeat a warning.
   const texts = [reason, ...warnings.filter((text) => !reason?.includes(text))].filter(Boolean)
-  return plain(`${e.id}: ${e.state}${place}${texts.length ? `: ${texts.join(' ')}` : ''}`)
+  return plain(
+    `${e.id}: ${e.suspended ? 'Suspended' : e.state}${place}${texts.length ? `: ${texts.join(' ')}` : ''}`,
+  )
 }
 
 /** For a multi-task experiment, names the failed tasks and why the first one failed. */

@@ -159,10 +159,17 @@ class Activity:
     async def check(self) -> None:
         left = max(0 if self.is_warned else 1, round(self.last + idle_seconds - time.time()))
         is_due = left <= min(600, idle_seconds / 2)
-        notices["idle"] = is_due and f"This session is idle and stops in {left} s. Click anywhere to keep it running."
+        ending = "gives up its GPU" if os.environ.get("NVIDIA_VISIBLE_DEVICES", "").startswith("GPU-") else "stops"
+        notices["idle"] = is_due and f"This session is idle and {ending} in {left} s. Click anywhere to keep it running."
+        if not left:
+            # A suspended session can be ended without running again.
+            await sync(scans=True)
         if is_due != self.is_warned or not left:
             await asyncio.to_thread(call, "PUT", "idle", {"stops_in_seconds": left if is_due else None})
             self.is_warned = is_due
+        if not left:
+            # If it is suspended and resumed, it gets a whole idle period.
+            self.touch()
 
 
 activity = Activity()

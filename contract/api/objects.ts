@@ -243,6 +243,12 @@ export const Task = z
       .describe(
         'The command has exited, and its outputs are being stored. The task is Running, but holds only disk.',
       ),
+    suspended: z
+      .boolean()
+      .optional()
+      .describe(
+        'The task is Running, but frozen. It holds only memory and disk, and continues on the same GPU.',
+      ),
     transfer: Transfer.optional().describe('Set while a large input or output is on its way.'),
     safe_copy_at: Time.nullable()
       .optional()
@@ -284,6 +290,7 @@ export const Task = z
         reason: Reason,
         grace_seconds: z.int(),
         then: z.enum(['queue', 'stop', 'fail']),
+        suspend: z.boolean().optional().describe('The node tries to suspend the task instead.'),
         at: Time,
       })
       .nullable()
@@ -406,6 +413,7 @@ export const ExperimentSummary = z
       .boolean()
       .optional()
       .describe('All of its unfinished tasks have exited, and are saving their outputs.'),
+    suspended: z.boolean().optional().describe('All of its placed tasks are suspended, so it holds no GPU.'),
     transfer: Transfer.optional().describe(
       'The transfer of its tasks that has the most time left. Watch streams have it in `usage` instead.',
     ),

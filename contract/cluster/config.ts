@@ -129,6 +129,16 @@ export const settings = {
       '会话空闲超时的上限，例如 4h。带 GPU 的会话在其 GPU 未被使用达到此时长后也会停止。',
     ],
   }),
+  suspend: setting({
+    schema: z.enum(['on', 'off'], 'expected on or off'),
+    default: 'on',
+    permission: 'policy:admin',
+    level: 5,
+    text: [
+      'Whether idle sessions, idle models and preempted jobs give up their GPU and retain their memory, on nodes that pass the test. With off, they are stopped.',
+      '在通过测试的节点上，空闲会话、空闲模型和被抢占的作业是否释放 GPU 并保留内存。off 表示直接停止它们。',
+    ],
+  }),
   'accepted-warnings': setting({
     schema: z
       .string()

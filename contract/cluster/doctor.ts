@@ -19,6 +19,7 @@ const checkNames = [
   'limits',
   'gpu',
   'cuda',
+  'suspend',
   'pytorch',
   'all-reduce',
   'data',

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { MessageSchema, StoredReason, Texts } from '../api/reason.ts'
+import { MessageSchema, Reason, StoredReason, Texts } from '../api/reason.ts'
 import { Resources } from '../grammar/resources.ts'
 import { Name, ResourceVersion, Time } from '../grammar/text.ts'
 import { workloadKinds } from '../workload/states.ts'
@@ -301,6 +301,7 @@ export const Node = z
       .optional()
       .describe('Cases in which the node does not enforce the network rules.'),
     network_gap_texts: Texts,
+    suspension: Reason.optional().describe('Whether it suspends tasks (the code `suspends`), or why not.'),
     gpus_pooled: z.array(z.string()).optional().describe('UUIDs of the GPUs that can be allocated to tasks.'),
     gpus_held: z.array(z.object({ uuid: z.string(), task: z.string(), holder: GpuHolder.optional() })),
     tasks: z.int().describe('Number of tasks that hold resources on the node.'),

@@ -159,6 +159,10 @@ export const UsageRow = z
     memory_gib_hours: z.number(),
     wasted_gpu_hours: z.number().describe('GPU hours of attempts that failed, were preempted or were lost.'),
     idle_gpu_hours: z.number().describe('GPU hours during which the allocated GPUs were idle.'),
+    suspended_gpu_hours: z
+      .number()
+      .optional()
+      .describe('GPU hours that suspended tasks left to others. They are not charged.'),
     money: z.number(),
     requests: z.int().describe('Requests to endpoints.'),
     prompt_tokens: z.number(),

@@ -17,7 +17,9 @@ const User = z.string().nullable()
 
 export const TimelineBar = z
   .object({
-    state: z.enum(['ended', 'running', 'announced']),
+    state: z
+      .enum(['ended', 'suspended', 'running', 'announced'])
+      .describe('`suspended`: it ended with a suspension.'),
     start: Seconds,
     end: Seconds,
     limit: Seconds.optional().describe('When a running or announced job reaches its time limit.'),

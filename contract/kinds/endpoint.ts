@@ -134,7 +134,7 @@ export const defaultSettings: EndpointSettings = {
 const Replica = z.object({
   id: z.string().describe('A workload ID. The log, event, explain and exec routes of experiments accept it.'),
   revision: z.int(),
-  state: z.enum(['pending', 'starting', 'ready', 'draining', 'failed', 'stopped']),
+  state: z.enum(['pending', 'starting', 'ready', 'draining', 'suspended', 'failed', 'stopped']),
   node: z.string().nullable().describe('Name of its node.'),
   cluster: Name.optional().describe('The compute cluster that runs it. If set, `node` only supervises it.'),
   reason: Reason.nullable(),

@@ -25,6 +25,7 @@ import { servers } from './servers.ts'
 import { scheduler } from './scheduler.ts'
 import { sizing } from './sizing.ts'
 import { supervision } from './supervision.ts'
+import { suspension } from './suspension.ts'
 import { tables } from './tables.ts'
 import { transfers } from './transfers.ts'
 import { unsaved } from './unsaved.ts'
@@ -67,6 +68,7 @@ export const { message, render } = catalog({
   ...servers,
   ...sizing,
   ...supervision,
+  ...suspension,
   ...waiting,
   ...warnings,
   ...doctor,

@@ -569,8 +569,10 @@ export const events = templates({
     ({ who, name }) => `${who} 请求停止 ${name}`,
   ],
   'workload.preempted': [
-    ({ name, cause }: Args<'name' | 'cause'>) => `${name} is being stopped and requeued: ${cause}`,
-    ({ name, cause }) => `${name} 将停止并重新排队：${cause}`,
+    ({ name, cause, maySuspend }: Args<'name' | 'cause'> & { maySuspend?: boolean }) =>
+      `${name} is being ${maySuspend ? 'suspended, or else ' : ''}stopped and requeued: ${cause}`,
+    ({ name, cause, maySuspend }) =>
+      `${name} 将${maySuspend ? '被挂起，若无法挂起则' : ''}停止并重新排队：${cause}`,
   ],
   'workload.extended': [
     ({ who, name, seconds }: Args<'who' | 'name', 'seconds'>) =>

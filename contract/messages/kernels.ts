@@ -65,8 +65,10 @@ export const kernels = templates({
       `无法获取软件包。${ended(cause, '。')}如需重新构建，请运行 \`submarine environment kernel delete ${build}\` 后重新提交。`,
   ],
   'session.idle': [
-    ({ name, seconds }: Args<'name', 'seconds'>) => `Session ${name} is idle and stops in ${seconds} s`,
-    ({ name, seconds }) => `会话 ${name} 处于空闲状态，将在 ${seconds} 秒后停止`,
+    ({ name, seconds, suspends }: Args<'name', 'seconds'> & { suspends?: boolean }) =>
+      `Session ${name} is idle and ${suspends ? 'is suspended' : 'stops'} in ${seconds} s`,
+    ({ name, seconds, suspends }) =>
+      `会话 ${name} 处于空闲状态，将在 ${seconds} 秒后${suspends ? '挂起' : '停止'}`,
   ],
   'session.node_lost': [
     ({ node }: Args<'node'>) =>

@@ -61,7 +61,7 @@ export const SessionInput = z
       .max(7 * 86_400)
       .optional()
       .describe(
-        'The session stops after this long without activity. Default: 3600, or the setting session-idle-limit if it is shorter.',
+        'The session is stopped or suspended after this long without activity. Default: 3600, or the setting session-idle-limit if it is shorter.',
       ),
     environment: Deployment.shape.environment.describe('The name of an environment, or {image: …}.'),
     secrets: Deployment.shape.secrets.describe('Secrets, as NAME, {name, env} or {name, file}.'),
@@ -131,7 +131,9 @@ export const Session = z
       .optional()
       .describe('For TensorBoard: the IDs of the experiments that it shows.'),
     sharing: Sharing,
-    state: z.enum(['pending', 'starting', 'ready', 'stopping', 'stopped', 'failed']),
+    state: z
+      .enum(['pending', 'starting', 'ready', 'suspended', 'stopping', 'stopped', 'failed'])
+      .describe('`suspended`: it retains its variables without a GPU. Opening it queues it for that GPU.'),
     reason: Reason.nullable(),
     node: z.string().nullable().describe("The node's name."),
     cluster: Name.optional().describe('Its compute cluster. Absent for the built-in cluster.'),
@@ -154,7 +156,9 @@ export const Session = z
       .optional()
       .describe('The conflict copies of its volumes: files that a lost node had not synced.'),
     created_at: Time,
-    stops_at: Time.nullable().describe('Set while the session is about to be stopped for being idle.'),
+    stops_at: Time.nullable().describe(
+      'Set while the session is about to be stopped or suspended for being idle.',
+    ),
   })
   .meta({ id: 'Session' })
 export type Session = z.output<typeof Session>
@@ -179,4 +183,5 @@ export const RestoreProgress = z
   .meta({ id: 'RestoreProgress' })
 export type RestoreProgress = z.output<typeof RestoreProgress>
 
-export const isActive = ({ state }: Session): boolean => ['pending', 'starting', 'ready'].includes(state)
+export const isActive = ({ state }: Session): boolean =>
+  ['pending', 'starting', 'ready', 'suspended'].includes(state)

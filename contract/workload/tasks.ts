@@ -1,7 +1,7 @@
 import type { RuntimeName } from '../cluster/nodes.ts'
 import type { Experiment, ExperimentSummary, Task } from '../api/objects.ts'
 import { commandText } from './command-text.ts'
-import { isFinal } from './states.ts'
+import { holdsResources, isFinal, type RunState } from './states.ts'
 import type { Transfer } from './transfer.ts'
 
 /** Returns a task's name within its experiment, such as `worker-0`. */
@@ -34,10 +34,12 @@ export function summarizeTasks(tasks: readonly Task[]) {
   const idle = tasks.filter(({ state, gpus, idle_since }) => state === 'Running' && gpus.length && idle_since)
   const [since] = idle.flatMap(({ idle_since }) => idle_since ?? []).toSorted()
   const unfinished = tasks.filter(({ state }) => !isFinal(state))
+  const placed = tasks.filter(({ state }) => holdsResources(state))
   const transfer = slowestOf(tasks.flatMap((task) => task.transfer ?? []))
   return {
     task_counts,
     ...(unfinished.length > 0 && unfinished.every(({ saving }) => saving) && { saving: true }),
+    ...(placed.length > 0 && placed.every(({ suspended }) => suspended) && { suspended: true }),
     ...(transfer && { transfer }),
     pending: {
       cpu: total(pending, 'cpu'),
@@ -53,6 +55,11 @@ export function summarizeTasks(tasks: readonly Task[]) {
     results: tasks.find(({ results }) => results)?.results ?? {},
   }
 }
+
+/** Returns the state of an experiment or a task as users see it. */
+export const shownState = (
+  of: Pick<Task, 'state' | 'saving' | 'suspended'>,
+): RunState | 'Saving' | 'Suspended' => (of.saving ? 'Saving' : of.suspended ? 'Suspended' : of.state)
 
 /** Returns the transfer with the most time left. */
 export const slowestOf = (transfers: readonly Transfer[]): Transfer | undefined =>

@@ -50,6 +50,7 @@ export const checkNames = texts({
   limits: ['Limits', '资源限制'],
   gpu: ['GPU', 'GPU'],
   cuda: ['CUDA', 'CUDA'],
+  suspend: ['Suspension', '挂起'],
   pytorch: ['PyTorch', 'PyTorch'],
   'all-reduce': ['All-reduce', 'All-reduce'],
   data: ['Stored data', '存储的数据'],

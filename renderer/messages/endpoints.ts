@@ -218,6 +218,7 @@ export const states = texts({
   ready: ['Ready', '就绪'],
   updating: ['Updating', '更新中'],
   idle: ['Idle', '空闲'],
+  suspended: ['Suspended', '已挂起'],
   draining: ['Draining', '排空中'],
   stopping: ['Stopping', '停止中'],
   stopped: ['Stopped', '已停止'],

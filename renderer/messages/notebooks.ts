@@ -90,7 +90,10 @@ export const t = texts({
   ],
   stopping: ['The session is stopping', '会话正在停止'],
   notStopped: ['Could not stop the session', '无法停止会话'],
-  stopsAt: [(time: string) => `Idle. Stops at ${time}.`, (time) => `空闲，将于 ${time} 停止。`],
+  stopsAt: [
+    (time: string, gpus: number) => `Idle. ${gpus ? 'Releases its GPU' : 'Stops'} at ${time}.`,
+    (time, gpus) => `空闲，将于 ${time} ${gpus ? '释放 GPU' : '停止'}。`,
+  ],
   resources: ['Resources', '资源'],
   sizeOf: [
     (cpu: number, memory: string, gpu: number) => `${cpu} CPU, ${memory}${gpu ? `, ${gpu} GPU` : ''}`,
@@ -109,6 +112,7 @@ export const t = texts({
   shared: ['Shared: invited users get a shell in it', '共享：受邀用户可在其中执行命令'],
   emptyFields: ['Settings that you leave empty', '未填写的设置'],
   idleTimeout: ['Idle timeout', '空闲超时'],
+  resume: ['Resume', '恢复'],
   startAgain: ['Start', '启动'],
   sizeHint: ["Default: S, or the GPUs' share of a node", '默认：S，或按 GPU 占节点的比例分配'],
   carried: [

@@ -9,7 +9,10 @@ export const t = texts({
   mine: ['My work', '我的工作'],
   more: [(rows: number) => `${rows} more`, (rows) => `还有 ${rows} 个`],
   details: ['Details', '详情'],
-  idleUntil: [(time: string) => `Idle; stops at ${time}`, (time) => `空闲中，将于 ${time} 停止`],
+  idleUntil: [
+    (time: string, gpus: number) => `Idle; ${gpus ? 'releases its GPU' : 'stops'} at ${time}`,
+    (time, gpus) => `空闲中，将于 ${time} ${gpus ? '释放 GPU' : '停止'}`,
+  ],
   noWork: ['You have nothing running', '您没有正在运行的工作'],
   firstExperiment: [
     'Submit a command, and the cluster schedules it on a node and stores its logs, metrics and artifacts. The demo trains a penguin classifier and needs no internet access.',

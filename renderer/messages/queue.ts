@@ -156,6 +156,7 @@ export const t = texts({
   attempts: ['Attempts', '尝试次数'],
   gpuHoursUsed: ['GPU-hours', 'GPU 小时'],
   wasted: ['Wasted GPU-hours', '浪费的 GPU 小时'],
+  suspended: ['Suspended GPU-hours', '挂起的 GPU 小时'],
   idle: ['Idle GPU-hours', '闲置的 GPU 小时'],
   cpuHours: ['CPU-hours', 'CPU 小时'],
   cost: ['Cost', '费用'],

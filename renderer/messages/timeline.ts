@@ -21,6 +21,7 @@ export const t = texts({
   attempts: [(count: number) => `${count} attempts`, (count) => `${count} 次尝试`],
   unavailable: ['The experiment is deleted or private', '实验已删除或未共享'],
   running: ['Running', '运行中'],
+  suspended: ['Ended with a suspension', '以挂起结束'],
   announced: ['Announced start', '已预告的启动'],
   limit: ['Time limit', '时间限制'],
   noLimit: ['No time limit', '无时间限制'],

@@ -74,6 +74,7 @@ export const states = texts({
   Starting: ['Starting', '启动中'],
   Running: ['Running', '运行中'],
   Saving: ['Saving', '保存中'],
+  Suspended: ['Suspended', '已挂起'],
   Succeeded: ['Succeeded', '成功'],
   Failed: ['Failed', '失败'],
   Stopped: ['Stopped', '已停止'],

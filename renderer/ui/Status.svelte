@@ -4,6 +4,7 @@
   import CircleCheck from '@lucide/svelte/icons/circle-check'
   import CircleDashed from '@lucide/svelte/icons/circle-dashed'
   import CircleHelp from '@lucide/svelte/icons/circle-question-mark'
+  import CirclePause from '@lucide/svelte/icons/circle-pause'
   import CirclePlay from '@lucide/svelte/icons/circle-play'
   import CircleStop from '@lucide/svelte/icons/circle-stop'
   import CircleX from '@lucide/svelte/icons/circle-x'
@@ -15,7 +16,7 @@
   import { states } from '../messages/ui.ts'
 
   interface Props {
-    state: RunState | 'Saving' | Liveness | 'unhealthy'
+    state: RunState | 'Saving' | 'Suspended' | Liveness | 'unhealthy'
     large?: boolean
     note?: string
     /** Shows only the icon. */
@@ -31,6 +32,7 @@
     Starting: ['busy', Rocket],
     Running: ['busy', CirclePlay],
     Saving: ['busy', Save],
+    Suspended: ['idle', CirclePause],
     Succeeded: ['good', CircleCheck],
     Failed: ['bad', CircleX],
     Stopped: ['warn', CircleStop],

@@ -39,7 +39,17 @@ export interface GpuHost {
   misconfigure(wrong: boolean): Promise<void>
 }
 
-export async function gpuHost(root: string, all: readonly DoubleGpu[]): Promise<GpuHost> {
+/** Lines of shell that add a driver: one prints the XML log from the file `$log`, and one prepares a container's `$rootfs`. */
+export interface DriverScripts {
+  readonly log: string
+  readonly hook: string
+}
+
+export async function gpuHost(
+  root: string,
+  all: readonly DoubleGpu[],
+  driver?: DriverScripts,
+): Promise<GpuHost> {
   const bin = path.join(root, 'bin')
   await mkdir(bin, { recursive: true })
   const program = async (name: string, script: string) => {
@@ -48,7 +58,8 @@ export async function gpuHost(root: string, all: readonly DoubleGpu[]): Promise<
   }
   await program(
     'nvidia-smi',
-    `case "$*" in "-q -x") cat '${root}/log.xml' ;; "topo -m") cat '${root}/topology' ;;
+    `log='${root}/log.xml'
+case "$*" in "-q -x") ${driver?.log ?? 'cat "$log"'} ;; "topo -m") cat '${root}/topology' ;;
 "--query-gpu=uuid,compute_cap --format=csv,noheader") cat '${root}/capabilities' ;; *) exit 2 ;; esac`,
   )
   // The engine runs this hook before the container's first process. It creates the device files.
@@ -69,6 +80,7 @@ ${all
   nsenter -t "$pid" -m sh -c "mkdir -p $rootfs/dev/dri; mknod $rootfs/dev/dri/renderD${128 + minor} c 1 3" ;; esac`,
   )
   .join('\n')}
+${driver?.hook ?? ''}
 exit 0`,
   )
   const topology = `\tGPU0\tGPU1\tCPU Affinity\tNUMA Affinity\nGPU0\t X \tNV4\t0-3\t0\nGPU1\tNV4\t X \t0-3\t0\n`

@@ -1,4 +1,4 @@
-// Loaded into the suite's agent. A task is safe from preemption for its first ten minutes, so SIGUSR2 moves the agent's
+// Loaded into a test's agent. A task is safe from preemption for its first ten minutes, so SIGUSR2 moves the agent's
 // clock past them, and back again.
 let offsetMs = 0
 process.on('SIGUSR2', () => (offsetMs = offsetMs ? 0 : 11 * 60_000))

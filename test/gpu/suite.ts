@@ -9,14 +9,16 @@ import { checks, stopJobs } from './checks.ts'
 import { askDocker } from './docker.ts'
 import { importImage } from './image.ts'
 import { eventually, Server } from './server.ts'
+import { suspensionChecks } from './suspension.ts'
 
 const [directory = '', python = '', ...asked] = process.argv.slice(2)
 const hasGpu = spawnSync('nvidia-smi', ['-L']).status === 0
 const measured = hasGpu ? Object.keys(benchmarks) : ['bench-compile', 'bench-chat']
-const all = { ...checks, ...benchmarks }
+const usual = { ...checks, ...suspensionChecks }
+const all = { ...usual, ...benchmarks }
 const names = asked.length
   ? asked.flatMap((name) => (name === 'bench' ? measured : name))
-  : Object.keys(checks)
+  : Object.keys(usual)
 const unknown = names.find((name) => !Object.hasOwn(all, name))
 if (unknown) throw new Error(`Unknown check ${unknown}. The checks are ${Object.keys(all).join(', ')}.`)
 

@@ -16,6 +16,7 @@ export interface HostSpec {
   readonly gpus: number
   readonly model: string
   readonly gpuMemoryGib: number
+  readonly driver?: string
   /** Whether tasks can share its GPUs. */
   readonly shared?: boolean
   /** Returns the link between two of the host's GPUs, by index. */
@@ -137,6 +138,7 @@ function inventoryOf(node: string, host: HostSpec): Inventory {
       vendor: 'nvidia',
       model: host.model,
       memory: host.gpuMemoryGib * GiB,
+      ...(host.driver && { driver: host.driver }),
       ...(host.shared ? { shared: true } : {}),
       ...(host.links ? { links } : {}),
     }

@@ -8,10 +8,12 @@ import { allocatedAtFullDemand } from './packing.ts'
 import { fifo, firstFit, planner } from './policies.ts'
 import { Simulation } from './simulation.ts'
 import { readHosts, readTrace, TraceError } from './trace.ts'
+import { compareSuspension } from './lab-week/compare.ts'
 
 const usage = `Usage: npm run simulate -- --trace FILE.csv --nodes FILE.csv [--weights bio=1,nlp=2]
        npm run simulate -- --generate [--seed 1] [--days 7] [--gpus 64] [--load 0.95] [--limited 0] [--weights …]
        npm run simulate -- --compare [--days 7] [--gpus 64] …       Compare with first fit for seeds 1, 2 and 3
+       npm run simulate -- --lab [--seed 1] [--days 7]              Compare stopping idle work with suspending it
        npm run simulate -- --check [NAME…] [--cases N] [--seed 1]   Check scheduler invariants on random cases
 
 See docs/simulate.md for the CSV columns.`
@@ -27,6 +29,7 @@ const { positionals, values } = readArguments(usage, {
   limited: { type: 'string', default: String(usualMix.limited) },
   compare: { type: 'boolean', default: false },
   weights: { type: 'string', default: '' },
+  lab: { type: 'boolean', default: false },
   check: { type: 'boolean', default: false },
   cases: { type: 'string' },
 })
@@ -125,6 +128,10 @@ if (values.compare) {
     ['', 'longest wait', 'mean wait, 8+ GPUs', 'utilisation', 'shared GPUs allocated'],
     ...[1, 2, 3].flatMap((seed) => comparison(mixOf(seed))),
   ])
+  process.exit(0)
+}
+if (values.lab) {
+  printTable(compareSuspension(number('seed'), number('days')))
   process.exit(0)
 }
 if (values.check) {

@@ -159,12 +159,12 @@ describe('scheduling commands', () => {
     const usage = await cli('cluster', 'usage')
     expect(usage).toMatchObject({ code: 0, stderr: '' })
     expect(usage.stdout).toMatch(
-      /USER +ATTEMPTS.*CHF\nadmin +1 +0.00 +0.00 +0.00 +1.00 +1.00 +0.50\ntotal +1 /,
+      /USER +ATTEMPTS.*CHF\nadmin +1 +0.00 +0.00 +0.00 +0.00 +1.00 +1.00 +0.50\ntotal +1 /,
     )
     expect((await cli('cluster', 'usage', '--by', 'month')).stdout).toMatch(/MAX-WAIT\n2026-03 .* - +-\n/)
     const csv = await cli('cluster', 'usage', '--by', 'detail', '--csv')
     expect(csv.stdout).toBe(
-      'day,user,team,workload,attempts,gpu_hours,cpu_hours,memory_gib_hours,wasted_gpu_hours,idle_gpu_hours,money,endpoint,requests,prompt_tokens,completion_tokens,month,gpu_starts,mean_wait_seconds,max_wait_seconds\r\n2026-03-01,admin,,train,1,0,1,1,0,0,0.5,,0,0,0,,0,,\r\n',
+      'day,user,team,workload,attempts,gpu_hours,cpu_hours,memory_gib_hours,wasted_gpu_hours,idle_gpu_hours,money,endpoint,requests,prompt_tokens,completion_tokens,month,gpu_starts,mean_wait_seconds,max_wait_seconds,suspended_gpu_hours\r\n2026-03-01,admin,,train,1,0,1,1,0,0,0.5,,0,0,0,,0,,,0\r\n',
     )
     expect(await cli('cluster', 'usage', '--csv', '-o', 'json')).toMatchObject({ code: 2, stdout: '' })
     expect(await cli('cluster', 'usage', '--from', '2026-04-01', '--to', '2026-03-01')).toMatchObject({

@@ -65,7 +65,7 @@ describe('token accounting', () => {
       /REQUESTS +PROMPT-TOKENS.*\nben .* 2 +20 +40\n/,
     )
     expect((await cli('ben', 'cluster', 'usage', '--by', 'detail', '--csv')).stdout).toContain(
-      ',ana/chat,2,20,40,,0,,\r\n',
+      ',ana/chat,2,20,40,,0,,,0\r\n',
     )
   })
 

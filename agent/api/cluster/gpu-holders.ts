@@ -3,6 +3,7 @@ import { idleSecondsOf } from '../../../contract/notebooks/editors.ts'
 import { endpointOf } from '../../state/resources/endpoints.ts'
 import type { State, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { limitOf } from '../../state/workloads/queries.ts'
+import { limitCountsFrom } from '../../state/tasks/suspended.ts'
 
 /** Returns who holds a task's GPUs, and until when. `nodeSeenBy` removes the name of a private workload. */
 export function gpuHolder(state: State, task: TaskRow): GpuHolder | undefined {
@@ -11,7 +12,7 @@ export function gpuHolder(state: State, task: TaskRow): GpuHolder | undefined {
   const limit_seconds = limitOf(state, row)
   const { warning } = row.session ?? {}
   const ends = [
-    ...(limit_seconds && task.started_at ? [Date.parse(task.started_at) + limit_seconds * 1000] : []),
+    ...(limit_seconds && limitCountsFrom(task) ? [limitCountsFrom(task) + limit_seconds * 1000] : []),
     ...(warning?.attempt === task.attempt ? [Date.parse(warning.stops_at)] : []),
   ]
   return {

@@ -11,7 +11,7 @@ import {
 import type { z } from 'zod'
 import type { EndpointStats } from '../../../contract/serving/stats.ts'
 import { resourceTarget } from '../../state/core/references.ts'
-import { ledgerKeyOf, usedBy } from '../../state/quotas/accounting.ts'
+import { ledgerKeyOf, leftBy, usedBy } from '../../state/quotas/accounting.ts'
 import { settingOf } from '../../state/settings/config.ts'
 import type { Calls, LedgerRow, State } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads/queries.ts'
@@ -114,6 +114,10 @@ const callsEntry = ({
   requests,
   prompt_tokens,
   completion_tokens,
+  ...noUsage,
+})
+
+const noUsage = {
   attempts: 0,
   money: 0,
   cpu_seconds: 0,
@@ -121,7 +125,7 @@ const callsEntry = ({
   gpu_seconds: 0,
   wasted_gpu_seconds: 0,
   idle_gpu_seconds: 0,
-})
+}
 
 /** Yields the usage of running attempts, which the ledger records only when they end. */
 function* runningEntries(state: State, now: number): Generator<Entry> {
@@ -132,6 +136,8 @@ function* runningEntries(state: State, now: number): Generator<Entry> {
     const parts = usedBy(state, workload, task, now)
     for (const [at, { day, amounts }] of parts.entries())
       yield { ...ledgerKeyOf(workload, day), ...amounts, attempts: at === parts.length - 1 ? 1 : 0 }
+    for (const { day, amounts } of leftBy(workload, task, now))
+      yield { ...ledgerKeyOf(workload, day), ...noUsage, ...amounts }
   }
 }
 
@@ -143,6 +149,7 @@ const nothing = {
   memory_gib_hours: 0,
   wasted_gpu_hours: 0,
   idle_gpu_hours: 0,
+  suspended_gpu_hours: 0,
   money: 0,
   requests: 0,
   prompt_tokens: 0,
@@ -173,6 +180,7 @@ function addTo(row: UsageRow, entry: Entry): void {
   row.memory_gib_hours += entry.memory_gib_seconds / 3600
   row.wasted_gpu_hours += entry.wasted_gpu_seconds / 3600
   row.idle_gpu_hours += entry.idle_gpu_seconds / 3600
+  row.suspended_gpu_hours = (row.suspended_gpu_hours ?? 0) + (entry.suspended_gpu_seconds ?? 0) / 3600
   row.money += entry.money
   row.requests += entry.requests ?? 0
   row.prompt_tokens += entry.prompt_tokens ?? 0
@@ -212,6 +220,7 @@ const columns = [
   'gpu_starts',
   'mean_wait_seconds',
   'max_wait_seconds',
+  'suspended_gpu_hours',
 ] as const satisfies readonly (keyof UsageRow)[]
 
 const csvOf = (rows: readonly UsageRow[]): string =>

@@ -77,7 +77,7 @@ export function checkDisks(state: State, { id, name }: NodeRow, disks: NodeLoad[
 /** Finds the jobs that hold GPUs, but have stopped writing logs, metrics and files. */
 export function checkJobs(state: State, liveness: Liveness): Warning[] {
   const held = [...allocationsOf(state).byNode.values()].flatMap((on) => [...on.values()])
-  const running = held.filter((task) => task.state === 'Running' && !task.saving)
+  const running = held.filter((task) => task.state === 'Running' && !task.saving && !task.suspension)
   return [...Map.groupBy(running, (task) => task.workload)].flatMap(([id, tasks]) => {
     const row = state.workloads.get(id)
     const workload = workloadOf(state, id)

@@ -8,7 +8,7 @@ import {
 } from '../../../contract/index.ts'
 import { tried } from '../../state/apply.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import { holdsCompute } from '../../state/scheduling/allocations.ts'
+import { hasProcesses } from '../../state/scheduling/allocations.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
 import { limitOf, workloadOf } from '../../state/workloads/queries.ts'
 import { delayedBy } from '../../scheduler/delays.ts'
@@ -19,7 +19,7 @@ import { namesFor } from '../access/redact.ts'
 import { tasksOf } from '../access/authorize.ts'
 import { viewOf } from './submit.ts'
 
-const isRunning = (state: State, row: WorkloadRow) => tasksOf(state, row).some(holdsCompute)
+const isRunning = (state: State, row: WorkloadRow) => tasksOf(state, row).some(hasProcesses)
 
 /** Adds `seconds` to the time limit. Throws like `proposeUnlessDelaying`. */
 export function extend(

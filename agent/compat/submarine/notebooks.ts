@@ -8,6 +8,7 @@ import { EnvironmentSpec, PodSpec, podView, roleInput, toEnvironment, toResource
 
 const statuses: Record<Session['state'], string> = {
   pending: 'waiting',
+  suspended: 'waiting',
   starting: 'creating',
   ready: 'running',
   stopping: 'terminating',

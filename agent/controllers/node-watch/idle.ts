@@ -23,7 +23,9 @@ export class IdleWatch {
 
   /** `now` is monotonic time in ms. */
   look(state: State, liveness: ReadonlyMap<string, NodeLiveness>, now: number): Idle[] {
-    const held = [...allocationsOf(state).byNode.values()].flatMap((on) => [...on.values()])
+    const held = [...allocationsOf(state).byNode.values()]
+      .flatMap((on) => [...on.values()])
+      .filter(({ suspension }) => !suspension)
     // Replicas and sessions are meant to wait, and have their own rules for stopping, apart from the admin's limit.
     const isWatched = (task: TaskRow) => {
       const { kind } = state.workloads.get(task.workload) ?? {}

@@ -7,6 +7,7 @@ import { hasBegun } from '../../state/tasks/loss.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads/queries.ts'
 import { leaseLength } from '../../time/time-scale.ts'
+import { isSuspended } from '../../state/tasks/suspended.ts'
 
 /**
  * A safety margin on top of the lease and grace period. It covers clock drift (5% at the shortest usual lease) and a
@@ -44,6 +45,8 @@ export function awaitsReplacement(state: State, lost: Lost): boolean {
   const task = state.tasks.get(lost.task)
   const row = task && state.workloads.get(task.workload)
   if (!row || lost.unstarted || task.evict || row.stop_requested) return false
+  // A suspended session has no successor.
+  if (task.suspension?.fallback.then === 'stop') return false
   // Replicas and builds have no work of a user to lose, and their controllers count on the loss.
   return lost.resumes !== undefined || row.kind === 'experiment'
 }
@@ -65,6 +68,12 @@ function lossOf(
   const unreachable = liveness === 'unreachable'
   if (task.saving && silent_ms < 1000 * leaseLength(minSavingSeconds)) return undefined
   if (unreachable && !hasBegun(task)) return lost('unstarted', true)
+  // Only a placement thaws a suspended task, so one that is to end needs no lease.
+  if (unreachable && isSuspended(task) && (task.evict ?? workload.stop_requested))
+    return {
+      ...lost('replaced'),
+      reason: { code: 'node_lost', text: message('suspend.node_lost', { node: name }) },
+    }
   if (unreachable && workload.loss_policy.kind === 'replace-now') return lost('replaced')
   const seconds = leaseSecondsOf(state, task)
   if (seconds === undefined) return undefined

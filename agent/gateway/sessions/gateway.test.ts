@@ -61,8 +61,9 @@ async function start() {
   const listener = new GatewayListener(noReplicas(world.cluster), sessions)
   await listener.listenLoopback(0)
   onTestFinished(() => listener.close(0).then(() => void server.close()))
-  const get = async (path: string, more: Record<string, string> = {}) => {
+  const get = async (path: string, more: Record<string, string> = {}, method = 'GET') => {
     const sent = request({
+      method,
       host: '127.0.0.1',
       port: listener.ports.loopback,
       path,
@@ -93,6 +94,40 @@ test("accepts a notebook session's login link only once, and proxies no cookies 
   const received = await json(answer)
   expect(received).toMatchObject({ 'submarine-user': 'ana' })
   expect(received).not.toHaveProperty('cookie')
+})
+
+test('shows a page for a suspended session, which only its own button wakes', async () => {
+  const { world, get, own } = await start()
+  const fallback = {
+    cause: 'idle',
+    reason: { code: 'idle', text: { key: 'x' } },
+    grace_seconds: 1,
+    then: 'stop',
+    at: '',
+  } as const
+  const suspension = {
+    phase: 'suspended',
+    fallback,
+    since: '',
+    wanted: false,
+    gpu: 'G',
+    memory: 1,
+    gpu_memory: 1,
+    pids: [],
+  } as const
+  world.log.state = {
+    ...world.log.state,
+    tasks: world.log.state.tasks.map((task) => ({ ...task, suspension })),
+  }
+  const page = async (more = {}) => text(await get('/sessions/ses-lab/lab', { ...own, ...more }))
+  const resume = '/sessions/ses-lab/lab?submarine=resume'
+  await get(resume, own)
+  await get(resume, { ...own, 'sec-fetch-site': 'cross-site' }, 'POST')
+  await get('/sessions/ses-lab/api/kernels', own, 'POST')
+  expect(await page()).toMatch(/Its variables are kept[^]*>Resume</)
+  expect(await page({ 'accept-language': 'zh-CN' })).toContain('会话已挂起')
+  expect((await get(resume, own, 'POST')).headers.location).toBe('/sessions/ses-lab/lab')
+  expect(await page()).toMatch(/waiting for the same GPU[^]*Restart on another GPU/)
 })
 
 test('attack: rejects notebook session requests from another origin or without a valid cookie', async () => {

@@ -15,6 +15,7 @@ import { sendPage } from './page.ts'
 import { Passes } from './passes.ts'
 import { relay } from './relay.ts'
 import { markAuthenticated } from '../../net/paced-connection.ts'
+import { serveSuspended } from './suspended-page.ts'
 
 export type SessionGatewayDeps = Pick<GatewayDeps, 'cluster' | 'identify'> & {
   readonly connect: Connect
@@ -132,8 +133,9 @@ export class SessionGateway {
     const id = /^\/sessions\/([\w-]+)\//.exec(request.url ?? '')?.[1] ?? ''
     const cookie = parseCookie(request.headers.cookie ?? '')[cookieName]
     const token = cookie && id ? await this.#passes.tokenIn(cookie, id) : ''
-    const { actor, task, isEditor } = this.#authorize(token, id, origin)
+    const { actor, row, task, isEditor } = this.#authorize(token, id, origin)
     markAuthenticated(request.socket)
+    if (await serveSuspended(this.#deps.cluster, { actor, row, task }, request, response)) return
     if (!task?.server) throw new ProblemError('busy')
     atClose(this.#slots.take(actor))
     atClose(every(1000, () => this.#recheck(token, id, origin, response)))
@@ -167,7 +169,7 @@ export class SessionGateway {
           ? 'This TensorBoard has stopped.'
           : 'This session has ended. Your saved notebooks are retained.',
       )
-    return { actor, task: tasks.get(row.tasks[0] ?? ''), isEditor: !row.session.tensorboard }
+    return { actor, row, task: tasks.get(row.tasks[0] ?? ''), isEditor: !row.session.tensorboard }
   }
 
   #recheck(token: string, id: string, origin: Origin, response: ServerResponse): void {

@@ -20,6 +20,7 @@ import { checkHost, hostOf, hostPathsOf, judgeClock, judgeCuda, type Tell } from
 import type { TestJobs } from './jobs.ts'
 import type { Ask, HostFacts } from './probes.ts'
 import { buildGroups, checkAllReduce, checkPytorch, type Working } from './pytorch-checks.ts'
+import { suspensionOn } from '../../state/tasks/suspended.ts'
 
 interface Inspected {
   readonly node: NodeRow
@@ -52,6 +53,11 @@ export class DoctorRun {
     const all = await Promise.all(nodes.map((node) => this.#inspect(node)))
     await this.#checkPorts(all, this.#checkClocks(all))
     for (const node of nodes) this.#tell(node, 'cuda', ...judgeCuda(node, this.#deps.features.servingCode))
+    for (const node of nodes) {
+      // A node that cannot suspend works all the same, so that is no failure.
+      const found = suspensionOn(this.#cluster.state(), node)
+      if (found) this.#tell(node, 'suspend', (found.code === 'suspends' ? passed : skipped)(found.text))
+    }
     this.#progress(message('doctor.running_jobs'))
     const working = (await Promise.all(all.map((one) => this.#checkJobs(one, obstacle)))).flat()
     if (image ?? pytorch) await this.#checkPytorch(image, working)

@@ -7,6 +7,7 @@ import {
   allEndpoints,
   endpointOf,
   type EndpointRow,
+  isAsleep,
   isLive,
   mainRevision,
   movedModel,
@@ -14,10 +15,12 @@ import {
   replicasOf,
   retryAt,
   revisionOf,
+  revisionsInUse,
   scaledDown,
   trafficOf,
 } from '../../state/resources/endpoints.ts'
 import type { State } from '../../state/state.ts'
+import { canSuspend } from '../../state/tasks/suspended.ts'
 
 /** The leader's knowledge of an endpoint's requests on all gateways. Times are wall-clock ms. */
 export interface Load {
@@ -78,9 +81,12 @@ export const endpointController = (loads: Loads, follow: (id: string) => Promise
     const commands: Command[] = [
       ...(size === row.status.size ? [] : [{ type: 'endpoint.scale', id, size } as const]),
       ...starts.flatMap((one) => one.commands ?? []).slice(0, 1),
-      ...surplus.map(
-        ({ workload }) => ({ type: 'workload.stop', id: workload.id, reason: scaledDown }) as const,
+      ...surplus.map((one) =>
+        size === 0 && isReady(one) && mayServeAgain(row, one) && canSuspend(state, one.task)
+          ? ({ type: 'task.suspend', task: one.task.id } as const)
+          : stop(one),
       ),
+      ...replicas.filter((one) => isAsleep(one) && !mayServeAgain(row, one)).map(stop),
       ...expired(replicas).map(deletion),
     ]
     const runAt = Math.min(shrinkAt, ...starts.map((one) => one.runAt ?? Infinity))
@@ -92,6 +98,9 @@ const needsInspection = (row: EndpointRow) => !!revisionOf(row, row.status.targe
 
 const hasEnded = ({ state }: Replica) => state === 'failed' || state === 'stopped'
 const isReady = ({ state }: Replica) => state === 'ready'
+const mayServeAgain = (row: EndpointRow, replica: Replica) =>
+  !row.spec.stopped && revisionsInUse(row).some(({ revision }) => revision === replica.revision)
+const stop = ({ workload: { id } }: Replica): Command => ({ type: 'workload.stop', id, reason: scaledDown })
 const deletion = ({ workload: { id } }: Replica): Command => ({ type: 'workload.delete', id })
 
 function expired(replicas: readonly Replica[]): Replica[] {
@@ -177,7 +186,7 @@ function differenceOf(row: EndpointRow, live: readonly Replica[], size: number) 
 
 const usefulness = ({ state }: Replica): number => ['pending', 'starting', 'ready'].indexOf(state)
 
-/** Adds a replica, after the back-off. A revision that has never worked is tried again only for a new request. */
+/** Wakes or adds a replica, after the back-off. A revision that has never worked is tried again only for a new request. */
 function start(state: State, row: EndpointRow, revision: number, load: Load, now: number): Reconciled {
   const { failure, served } = revisionOf(row, revision) ?? {}
   if (failure && !served && load.requestedAt <= Date.parse(failure.at)) return {}
@@ -185,7 +194,9 @@ function start(state: State, row: EndpointRow, revision: number, load: Load, now
   const command = { type: 'endpoint.add_replica', id: row.id, revision, created: row.status.created } as const
   try {
     tried(state, command, now)
-    return { commands: [command] }
+    const { task } =
+      replicasOf(state, row.id).findLast((one) => isAsleep(one) && one.revision === revision) ?? {}
+    return { commands: [task ? { type: 'task.wake', task: task.id, attempt: task.attempt } : command] }
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     const text = message('endpoint.not_created', { cause: error.errors?.[0]?.message ?? error.message })

@@ -4,6 +4,7 @@ import { message, reasonView } from '../../../contract/messages/cluster.ts'
 import {
   contextOf,
   type EndpointRow,
+  isAsleep,
   isLive,
   type Replica,
   replicaSharing,
@@ -19,6 +20,7 @@ import { requestStop } from '../../state/workloads/status.ts'
 import { deploy, edit, type Release } from './rules/revisions.ts'
 import type { EndpointStatus, Revision, State } from '../../state/state.ts'
 import type { KindTable } from '../../state/core/kind-table.ts'
+import { shownReason } from '../../state/tasks/suspended.ts'
 
 export const endpointTable: KindTable<'endpoint'> = {
   deletion: 'permanent',
@@ -35,7 +37,7 @@ export const endpointTable: KindTable<'endpoint'> = {
     for (const replica of replicasOf(tx.state, id)) {
       const { workload } = replica
       if (after) tx.put('workloads', workload.id, { ...workload, sharing: replicaSharing(after.sharing) })
-      else if (isLive(replica)) requestStop(tx, workload, scaledDown)
+      else if (isLive(replica) || isAsleep(replica)) requestStop(tx, workload, scaledDown)
     }
   },
   status: {
@@ -115,7 +117,7 @@ const replicaView = ({ nodes }: State, { workload, task, revision, state }: Repl
   state,
   node: nodes.get(task.node ?? '')?.name ?? null,
   ...(workload.spec.cluster && { cluster: workload.spec.cluster }),
-  reason: reasonView(task.reason),
+  reason: reasonView(shownReason(task)),
   created_at: workload.created_at,
   ready_at: task.server?.since ?? null,
 })

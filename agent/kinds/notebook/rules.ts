@@ -15,6 +15,8 @@ import { hasUnreviewedShares, isReserved, resolveId } from '../../state/resource
 import { earlierFilesTarget } from '../../../contract/notebooks/workspace.ts'
 import { workspaceOf } from '../../state/volumes/workspaces.ts'
 import { liftHomeSize, withWorkspace } from './rules/workspace-volume.ts'
+import { suspendIdle } from '../../state/tasks/eviction.ts'
+import { canSuspend } from '../../state/tasks/suspended.ts'
 
 export const notebookRules: Rules<NotebookCommand> = {
   'session.create': createSession,
@@ -156,17 +158,27 @@ function move(tx: Transaction, command: CommandOf<'workspace.move'>): void {
 function idle(tx: Transaction, command: CommandOf<'workspace.idle'>): void {
   const { attempt, stops_in_seconds: seconds } = command
   const row = senderOf(tx, command)
-  if (row.stop_requested) return
+  const task = tx.getOrThrow('tasks', command.task, 'task')
+  if (row.stop_requested || task.suspension) return
+  const reason = { code: 'idle', text: message('end.session_idle') }
+  if (seconds === 0 && suspendIdle(tx, task, reason)) {
+    const current = tx.getOrThrow('workloads', row.id, 'session')
+    return tx.put('workloads', row.id, { ...current, session: { ...row.session, warning: null } })
+  }
   const stops_at = new Date(Date.parse(tx.at) + (seconds ?? 0) * 1000).toISOString()
   const session = {
     ...row.session,
     warning: seconds === null ? null : { attempt, stops_at },
     was_idle: seconds === 0,
   }
-  if (seconds === 0)
-    return requestStop(tx, { ...row, session }, { code: 'idle', text: message('end.session_idle') })
+  if (seconds === 0) return requestStop(tx, { ...row, session }, reason)
   tx.put('workloads', row.id, { ...row, session })
-  if (seconds) tx.record('session.idle', { kind: 'session', id: row.id }, { name: row.name, seconds })
+  if (seconds)
+    tx.record(
+      'session.idle',
+      { kind: 'session', id: row.id },
+      { name: row.name, seconds, ...(canSuspend(tx.state, task) && { suspends: true }) },
+    )
 }
 
 function report(tx: Transaction, command: CommandOf<'workspace.report'>): void {

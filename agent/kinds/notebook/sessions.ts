@@ -28,6 +28,8 @@ import { noteView } from '../../api/views.ts'
 import { idleStopAt } from '../../state/tasks/idle.ts'
 import { handedOverWarning } from './workspace-start.ts'
 import { workloadTarget } from '../../state/workloads/access.ts'
+import { isAbandoned, shownReason } from '../../state/tasks/suspended.ts'
+import { wakeSession } from './wake.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
 export const mayOpen = (state: State, actor: Actor, row: SessionRow): boolean =>
@@ -143,6 +145,7 @@ export class SessionService {
     }
     const text = message('audit.session_link', { name })
     await this.#audit.note(actor, { action: 'session.open', object: { kind: 'session', id }, text })
+    await wakeSession(cluster, actor, row)
     if (port) return { row, page: `proxy/${port}/` }
     if (sessionView(cluster.state(), row).editor !== 'jupyterlab') return { row, page: '' }
     const [path] =
@@ -185,7 +188,7 @@ export function sessionView(cluster: State, row: SessionRow): Session {
   const volume = workspaceVolumeOf(row.spec)
   const node = nodes.get(task.node ?? '')
   const isLost = !!node?.unreachable_since && !isFinal(row.state)
-  const state = stateOf(row, task.server?.ready === true && !isLost && !task.saving)
+  const state = stateOf(row, task, task.server?.ready === true && !isLost && !task.saving)
   const reason = session.was_idle
     ? { code: 'idle', text: message('end.session_idle') }
     : isLost
@@ -195,7 +198,7 @@ export function sessionView(cluster: State, row: SessionRow): Session {
             node: node.name,
           }),
         }
-      : task.reason
+      : shownReason(task)
   const stops = [
     session.warning?.attempt === task.attempt && session.warning.stops_at,
     new Date(idleStopAt(cluster, task) ?? NaN).toJSON(),
@@ -222,9 +225,12 @@ export function sessionView(cluster: State, row: SessionRow): Session {
   }
 }
 
-function stateOf({ state, stop_requested }: SessionRow, isReady: boolean): Session['state'] {
+function stateOf({ state, stop_requested }: SessionRow, task: TaskRow, isReady: boolean): Session['state'] {
   if (isFinal(state)) return state === 'Failed' ? 'failed' : 'stopped'
   if (stop_requested) return 'stopping'
+  if (isAbandoned(task)) return task.evict?.then === 'queue' ? 'pending' : 'stopping'
+  if (task.suspension?.phase === 'resuming') return 'starting'
+  if (task.suspension) return task.suspension.wanted ? 'pending' : 'suspended'
   if (state === 'Accepted' || state === 'Queued') return 'pending'
   return isReady ? 'ready' : 'starting'
 }

@@ -10,7 +10,7 @@ import {
   type ShellOutput,
   type ShellRequest,
 } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
+import { message, render } from '../../../contract/messages/cluster.ts'
 import { currentOrigin, withOrigin } from '../../cluster-interface/origin.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { experimentFor, taskOf } from '../../api/access/authorize.ts'
@@ -22,6 +22,8 @@ import { serveShells, type Shells, shellsOf } from './peer.ts'
 import type { ShellOrder } from './session.ts'
 import { ShellSessions } from './sessions.ts'
 import { workloadTarget } from '../../state/workloads/access.ts'
+import { isSuspended, suspensionText } from '../../state/tasks/suspended.ts'
+import { resumeSession } from '../notebook/wake.ts'
 
 /** Identifies a shell by its task and a client-chosen ID. */
 export interface ShellRef {
@@ -58,8 +60,11 @@ export function createShells(deps: ServiceDeps, audit: AuditService) {
   }
   return {
     async open(actor: Actor, ref: ShellRef, request: ShellRequest): Promise<Shell> {
-      const { row, task } = await find(actor, ref)
+      const { row } = await find(actor, ref)
       if (!goodId.test(ref.shell)) throw badId()
+      await resumeSession(cluster, actor, row)
+      const task = taskOf(cluster.state(), row, ref.task)
+      if (task.suspension) throw suspended(task)
       const node = task.node
       if (task.state !== 'Running' || task.saving || node === null) throw notRunning(task)
       if (task.runtime === 'process') throw uncontained(task)
@@ -124,6 +129,11 @@ const notRunning = (task: TaskRow) =>
     },
   )
 
+const suspended = (task: TaskRow) =>
+  new ProblemError('conflict', `Task ${nameOf(task)} is not running. ${render(suspensionText(task))}`, {
+    hint: `Try again when it has resumed. For the pending reason: submarine experiment why ${task.workload}`,
+  })
+
 const notInteractive = (id: string) => new ProblemError('conflict', `Experiment ${id} is not interactive.`)
 
 const uncontained = (task: TaskRow) =>
@@ -141,6 +151,7 @@ function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): 
   const now = state.tasks.get(task)
   if (!row || now?.attempt !== attempt || now.state !== 'Running')
     return { code: 'task_ended', message: 'The task has ended.' }
+  if (isSuspended(now)) return { code: 'task_ended', message: 'The task was suspended.' }
   if (permits(asOfNow(state, actor), 'experiment:exec', workloadTarget(state, row))) return undefined
   return { code: 'forbidden', message: 'You no longer have permission to run commands in this experiment.' }
 }

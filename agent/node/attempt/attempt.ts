@@ -55,7 +55,9 @@ export class Attempt {
     this.#records = records
     this.task = task
     this.workload = workload
-    this.#record = record
+    // The record may have been lost, and another task may have the GPU by now.
+    const isFrozen = task.suspension?.phase === 'suspended' && found?.isPaused
+    this.#record = isFrozen ? { suspendedAt: sinceBoot(), ...record, isFrozen } : record
     this.found = found
     this.limitSeconds = limitSeconds
   }
@@ -76,19 +78,25 @@ export class Attempt {
       : this.workload.kind !== 'replica' && !exit?.outputsLost
   }
 
+  /** Whether its lease has expired, or it is suspended. */
   get isPaused(): boolean {
-    return this.#record.pausedAt !== undefined
+    return (this.#record.pausedAt ?? this.#record.suspendedAt) !== undefined
   }
 
   /** Returns the ms since boot without the attempt's pauses, which do not count towards any of its time limits. */
   clock(): number {
-    const { pausedAt = sinceBoot(), pausedMs = 0 } = this.#record
-    return pausedAt - pausedMs
+    const { suspendedAt, pausedAt = sinceBoot(), pausedMs = 0 } = this.#record
+    return (suspendedAt ?? pausedAt) - pausedMs
   }
 
   /** Resolves when the attempt is not paused. */
   async untilResumed(signal: AbortSignal): Promise<void> {
     while (this.isPaused) await delay(100, undefined, { signal })
+  }
+
+  /** Like `untilResumed`, but does not wait for the end of a suspension. */
+  async untilLeased(signal: AbortSignal): Promise<void> {
+    while (this.#record.pausedAt !== undefined) await delay(100, undefined, { signal })
   }
 
   /** On disk when it resolves. Changes are written one after the other. */

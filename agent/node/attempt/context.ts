@@ -110,6 +110,10 @@ export interface GpuUse {
   readonly processes?: readonly Pick<GpuProcess, 'task' | 'kind' | 'memory'>[] | undefined
 }
 
+export type FullGpuUse = Omit<GpuUse, 'processes'> & {
+  readonly processes?: readonly GpuProcess[] | undefined
+}
+
 /** The parts of the agent that the reconciler passes on to every task runner. */
 export interface NodeServices {
   readonly blobs: Blobs
@@ -135,6 +139,8 @@ export interface NodeServices {
   readonly recordMisses?: ((task: TaskRow, misses: readonly MirrorMissInput[]) => Promise<void>) | undefined
   /** Returns a GPU's latest measurement. */
   readonly gpuUse?: ((uuid: string) => GpuUse | undefined) | undefined
+  /** Takes a new measurement of a GPU. */
+  readonly readGpu?: ((uuid: string) => Promise<FullGpuUse | undefined>) | undefined
   /** Enforces this node's leases, if it uses any. */
   readonly leases?: Leases | undefined
   /** Tests the node after a container has failed to start. */

@@ -40,7 +40,11 @@ export interface AttemptRecord {
   readonly beganAt?: number
   /** Set while it is paused because its lease expired, in ms since boot. */
   readonly pausedAt?: number | undefined
-  /** The length of its earlier pauses together, in ms. */
+  /** Set from before its GPU state is saved until that is restored, in ms since boot. */
+  readonly suspendedAt?: number | undefined
+  /** Set from before a suspension freezes it. Nothing else may thaw it. */
+  readonly isFrozen?: true | undefined
+  /** The length of its earlier pauses and suspensions together, in ms. */
   readonly pausedMs?: number
   /** Why this agent ended it, if it did. */
   readonly stopped: StopCause | null

@@ -61,6 +61,10 @@ export interface Runtime {
   freeze?(found: Found): Promise<void>
   /** Lets a paused attempt continue. It is idempotent. */
   resume?(found: Found): Promise<void>
+  /** Saves the GPU state of an attempt's processes to its memory, or restores it. Throws if the driver fails or hangs. */
+  moveGpuState?(found: Found, move: GpuStateMove): Promise<void>
+  /** Changes the memory limit of a running attempt. Required with `moveGpuState`. */
+  limitMemory?(found: Found, bytes: number): Promise<void>
   /**
    * SIGTERM, then SIGKILL after the grace; resolves when it has ended. A paused attempt is killed without running again,
    * because its successor may be running.
@@ -77,6 +81,14 @@ export interface Runtime {
   exec?(found: Found, request: ExecRequest): Promise<Execution>
   /** Whether the command of an interactive attempt has started on a terminal, to which a client can attach again. */
   hasTerminal?(found: Found): Promise<boolean>
+}
+
+export interface GpuStateMove {
+  readonly step: 'save' | 'restore'
+  /** As the container numbers them. */
+  readonly pids: readonly number[]
+  /** The size of the state, which decides the timeout. */
+  readonly bytes: number
 }
 
 export interface ExecRequest {
@@ -110,6 +122,8 @@ export interface TaskCounters {
   readonly cpuSeconds: number
   /** The current memory usage, without reclaimable caches. */
   readonly memory: number
+  /** The part of `memory` that is page cache in active use. */
+  readonly activeCache?: number | undefined
   readonly received?: number | undefined
   readonly sent?: number | undefined
   readonly read?: number | undefined

@@ -57,6 +57,7 @@ export class TaskPorts {
   ): Promise<TaskSocket> {
     const ports = this.#attempts.get(attemptKey(task, attempt))
     if (ports?.isPaused) throw taskPaused(task)
+    if (ports?.isSuspended) throw new ProblemError('conflict', `Task ${task} is suspended.`)
     const socket = await ports?.connect(port, signal, replace).catch((cause: Error) => {
       signal?.throwIfAborted()
       throw new ProblemError('conflict', `Cannot connect to port ${port} of ${task}: ${cause.message}.`, {
@@ -80,6 +81,7 @@ export class AttemptPorts {
   #network: TaskNetwork | undefined
   #onIdle = () => {}
   #isPaused = false
+  #isSuspended = false
 
   constructor(locate: () => Promise<TaskNetwork>) {
     this.#locate = locate
@@ -107,6 +109,20 @@ export class AttemptPorts {
 
   resume(): void {
     this.#isPaused = false
+  }
+
+  get isSuspended(): boolean {
+    return this.#isSuspended
+  }
+
+  /** Like `pause`. A lease can expire and be renewed during a suspension. */
+  suspend(): void {
+    this.#isSuspended = true
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  restore(): void {
+    this.#isSuspended = false
   }
 
   /** Resolves to undefined if the attempt is being stopped. */
@@ -145,9 +161,14 @@ export class AttemptPorts {
     return network.address ? [] : network.pids()
   }
 
-  /** Refuses new connections. Resolves when the open ones have closed, after `ms`, or when `signal` aborts. */
+  /** Refuses new connections, and waits like `untilIdle`. */
   async drain(ms: number, signal: AbortSignal): Promise<void> {
     this.#refusing.abort()
+    await this.untilIdle(ms, signal)
+  }
+
+  /** Resolves when the open connections have closed, after `ms`, or when `signal` aborts. */
+  async untilIdle(ms: number, signal: AbortSignal): Promise<void> {
     if (!this.#sockets.size || signal.aborted) return
     const { promise, resolve } = Promise.withResolvers<void>()
     const timer = setTimeout(resolve, ms)

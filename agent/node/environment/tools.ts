@@ -66,9 +66,11 @@ async function installLibraries(directory: string, found: string): Promise<void>
     /^[ \t]+(\S+)(?: => (\S+))? \(0x/gm,
   ))
     if (file.startsWith('/')) files.set(name.startsWith('/') ? 'ld.so' : name, file)
-  // Before version 2.34, glibc loads this library to read /etc/passwd.
-  const nss = path.join(path.dirname(files.get('libc.so.6') ?? ''), 'libnss_files.so.2')
-  if (existsSync(nss)) files.set(path.basename(nss), nss)
+  // Before version 2.34, glibc loads the first to read /etc/passwd. NVIDIA's driver needs the others.
+  for (const name of ['libnss_files.so.2', 'libdl.so.2', 'libpthread.so.0', 'librt.so.1']) {
+    const file = path.join(path.dirname(files.get('libc.so.6') ?? ''), name)
+    if (existsSync(file)) files.set(name, file)
+  }
   for (const [name, file] of files)
     await install(path.join(directory, 'host', name), (to) => copyFile(file, to))
 }

@@ -30,7 +30,7 @@ function imageOf(state: State, role: RoleSpec | undefined): string | null {
 }
 
 /** Checks the container policy again, because it may have changed since submission. */
-function checkPolicy({ workload }: Attempt, { cluster }: RunnerContext): void {
+export function checkPolicy({ workload }: Attempt, { cluster }: RunnerContext): void {
   try {
     checkContainer(stateForOwner(cluster.state(), workload), workload.spec, workload.owner)
   } catch (error) {

@@ -65,7 +65,9 @@ export class LeasePause {
     )
     const ms = sinceBoot() - pausedAt
     this.#ports.resume()
-    await attempt.remember({ pausedAt: undefined, pausedMs: (attempt.record.pausedMs ?? 0) + ms })
+    // A suspension counts its whole length when it ends.
+    const added = attempt.record.suspendedAt === undefined ? ms : 0
+    await attempt.remember({ pausedAt: undefined, pausedMs: (attempt.record.pausedMs ?? 0) + added })
     await this.#note(`Resumed after a pause of ${formatDuration(Math.ceil(ms / 1000))}.`)
   }
 
@@ -81,6 +83,7 @@ export class LeasePause {
     await cluster.propose({ type: 'task.resume', ...confirmation }, { kind: 'node', node })
     await this.#leases.release(task)
     if (signal.aborted || sinceBoot() >= deadline) return false
+    if (this.#attempt.record.isFrozen) return true
     await runtime.resume?.(this.#found).catch(async (error: unknown) => {
       // The attempt may be running now, and the next try may come after the lease.
       await this.#until(signal, async () => (await runtime.pause?.(this.#found), true))

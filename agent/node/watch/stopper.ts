@@ -32,7 +32,7 @@ export async function stopWhenDue(
   signal.throwIfAborted()
   await attempt.remember({ stopped: order.cause, graceSeconds: order.graceSeconds })
   // A paused attempt gets its grace period if the cluster confirms it. A shutdown cannot wait for that.
-  if (order.cause !== 'host_shutdown' && order.cause !== 'host_restarted') await attempt.untilResumed(signal)
+  if (order.cause !== 'host_shutdown' && order.cause !== 'host_restarted') await attempt.untilLeased(signal)
   await drain?.()
   signal.throwIfAborted()
   // A slow disk must not delay the signal.

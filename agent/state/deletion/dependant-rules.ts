@@ -4,7 +4,7 @@ import { listed } from '../../../contract/messages/format.ts'
 import { dependantsOfResource, wouldBreak } from './dependants.ts'
 import type { ResourceRow, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'
-import { holdsCompute } from '../scheduling/allocations.ts'
+import { hasProcesses } from '../scheduling/allocations.ts'
 import { evictGang } from '../tasks/eviction.ts'
 import { workloadFor } from '../tasks/gangs.ts'
 import { failGang, taskEvent, tasksOf } from '../workloads/status.ts'
@@ -27,7 +27,7 @@ export function failDependants(
     const { flow } = workload
     if (flow) tx.put('workloads', workload.id, { ...workload, flow: { blocked: reason, ...flow } })
     for (const task of tasksOf(tx, workload)) {
-      if (holdsCompute(task)) {
+      if (hasProcesses(task)) {
         const { grace_seconds } = workloadFor(tx, task)
         evictGang(tx, task, { cause: 'dependency_deleted', reason, grace_seconds, then: 'fail' })
       } else if (!isFinal(task.state) && !holdsResources(task.state)) {

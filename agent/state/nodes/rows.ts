@@ -127,6 +127,8 @@ export interface NodeRow extends Versioned {
   readonly upcoming?: readonly string[]
   /** The datasets in its cache, by `cacheKeyOf`. */
   readonly datasets?: readonly string[]
+  /** The result of its last test of suspension. */
+  readonly suspend_test?: { readonly driver: string; readonly failure: string | null }
 }
 
 /**
@@ -217,6 +219,8 @@ export interface GpuAllocation {
   readonly gpus: readonly (readonly [uuid: string, label: string])[]
   /** The number of GPUs. Shares and slices count as fractions. */
   readonly count: number
+  /** The attempt was suspended at `end`. If it resumes, it gets another allocation. */
+  readonly suspended?: true
 }
 
 /** A user's stored bytes by kind. */

@@ -5,6 +5,7 @@ import { idledUntil } from '../tasks/idle.ts'
 import { moneyPerSecond } from './prices.ts'
 import { chargeShares } from './fair-share.ts'
 import { billOf, gpusOf, sharersOf } from './billing.ts'
+import { isSuspended, runningSince } from '../tasks/suspended.ts'
 
 const dayMs = 24 * 3600_000
 const GiB = 1024 ** 3
@@ -30,6 +31,36 @@ export function accountFor(tx: Transaction, task: TaskRow): void {
   const seconds = parts.reduce((sum, part) => sum + part.seconds, 0)
   chargeShares(tx, sharersOf(workload), billOf(task) * seconds)
   for (const { day, amounts } of parts) addToLedger(tx, workload, day, amounts)
+}
+
+/** Records the GPU time that a suspended task has left to others, when that ends. */
+export function accountForSuspension(tx: Transaction, task: TaskRow): void {
+  const workload = workloadOf(tx.state, task.workload)
+  if (!workload) return
+  for (const { day, amounts } of leftBy(workload, task, Date.parse(tx.at)))
+    addToLedger(tx, workload, day, amounts)
+}
+
+/** Returns the GPU time that a task has left to others on each day of its current suspension, until `now` (ms). */
+export function leftBy(workload: Workload, task: TaskRow, now: number) {
+  if (!task.suspension || !isSuspended(task)) return []
+  const span = { ...task, suspension: null, resumed_at: task.suspension.since, finished_at: null }
+  return daysOf(workload, span, now).map(({ day, seconds }) => ({
+    day,
+    amounts: { suspended_gpu_seconds: gpusOf(task) * seconds },
+  }))
+}
+
+/** Completes the usage of an ended attempt that was ever suspended. Only now is it known whether its runs were wasted. */
+export function accountForEarlierRuns(tx: Transaction, task: TaskRow): void {
+  const workload = workloadOf(tx.state, task.workload)
+  const until = isSuspended(task) ? task.suspension?.since : task.resumed_at
+  if (!workload || !until) return
+  accountForSuspension(tx, task)
+  const seconds =
+    (Date.parse(until) - Date.parse(task.started_at ?? until)) / 1000 - (task.suspended_seconds ?? 0)
+  if (isWasted(task) && seconds > 0)
+    addToLedger(tx, workload, tx.at.slice(0, 10), { wasted_gpu_seconds: gpusOf(task) * seconds })
 }
 
 function recordWaste(tx: Transaction, workload: Workload, task: TaskRow): void {
@@ -80,7 +111,8 @@ export function chargedSpan(workload: Pick<Workload, 'created_at'>, task: TaskRo
   const end = task.finished_at === null ? now : Date.parse(task.finished_at)
   // A host's clock can jump, so the workload's age bounds the run time.
   const most = Math.max(0, now - Date.parse(workload.created_at)) + dayMs
-  const began = task.started_at === null ? end : Date.parse(task.started_at)
+  const since = runningSince(task)
+  const began = since === null ? end : Date.parse(since)
   return { start: end - Math.min(Math.max(0, end - began), most), end }
 }
 
@@ -135,6 +167,7 @@ function add(tx: Transaction, ledgerKey: LedgerKey, amounts: Partial<Amounts>): 
     wasted_gpu_seconds: sum('wasted_gpu_seconds'),
     idle_gpu_seconds: sum('idle_gpu_seconds'),
     money: sum('money'),
+    ...(sum('suspended_gpu_seconds') > 0 && { suspended_gpu_seconds: sum('suspended_gpu_seconds') }),
     ...(sum('gpu_starts') > 0 && {
       gpu_starts: sum('gpu_starts'),
       wait_seconds: sum('wait_seconds'),

@@ -8,6 +8,7 @@ import { moneyPerSecond, pricesOf } from './prices.ts'
 import { quotaOf } from './fair-share.ts'
 import { gpusOf, subjectsOf } from './billing.ts'
 import { settingOf } from '../settings/config.ts'
+import { runningSince } from '../tasks/suspended.ts'
 
 export interface MonthUse {
   readonly gpu_hours: number
@@ -62,7 +63,7 @@ function runningThisMonth(state: State, subject: string, now: number): MonthUse 
 function useOfRunning(state: State, subject: string, now: number): MonthUse {
   const begin = Date.parse(`${monthOf(now)}-01T00:00:00Z`)
   return begunBy(state, subject).reduce((sum, task) => {
-    const seconds = Math.max(0, now - Math.max(begin, Date.parse(task.started_at ?? ''))) / 1000
+    const seconds = Math.max(0, now - Math.max(begin, Date.parse(runningSince(task) ?? ''))) / 1000
     return {
       gpu_hours: sum.gpu_hours + (gpusOf(task) * seconds) / 3600,
       money: sum.money + moneyPerSecond(state, task) * seconds,
@@ -77,7 +78,7 @@ function begunBy(state: State, subject: string): TaskRow[] {
   for (const on of byNode.values())
     for (const task of on.values())
       if (
-        task.started_at !== null &&
+        runningSince(task) !== null &&
         !task.saving &&
         byWorkload.get(task.workload)?.subjects.includes(subject)
       )

@@ -60,6 +60,7 @@ export interface LedgerRow extends Versioned {
   /** The usage of attempts that failed, were preempted or were lost. */
   readonly wasted_gpu_seconds: number
   readonly idle_gpu_seconds: number
+  readonly suspended_gpu_seconds?: number
   readonly money: number
   /** The placements of GPU jobs, and the sum and maximum of their waiting times. Old rows have none. */
   readonly gpu_starts?: number

@@ -7,6 +7,7 @@ import { lacksHostPath } from '../scheduling/host-paths.ts'
 import { readableVersion, resolveModel } from './models.ts'
 import { resourceOf, resourceRefs, workloadRefs } from '../core/references.ts'
 import type { EndpointStatus, Failure, ResourceRow, Revision, State, TaskRow, WorkloadRow } from '../state.ts'
+import { isAbandoned } from '../tasks/suspended.ts'
 
 export type EndpointRow = ResourceRow<SpecOf<'endpoint'>> & { readonly status: EndpointStatus }
 type Rows = Pick<State, 'workloads' | 'tasks'>
@@ -55,12 +56,21 @@ function replicaState({ stop_requested }: WorkloadRow, task: TaskRow): Replica['
   // A server that exits by itself has failed, even with code 0.
   if (isFinal(task.state)) return stop_requested || task.state === 'Stopped' ? 'stopped' : 'failed'
   if (stop_requested || task.evict) return 'draining'
+  if (task.suspension?.phase === 'resuming') return 'starting'
+  if (task.suspension) return task.suspension.wanted ? 'pending' : 'suspended'
   if (task.state === 'Accepted' || task.state === 'Queued') return 'pending'
   return task.server?.ready ? 'ready' : 'starting'
 }
 
 /** Whether a replica counts toward the endpoint's size. An evicted one does, because it is queued again. */
-export const isLive = ({ workload }: Replica): boolean => !isFinal(workload.state) && !workload.stop_requested
+export const isLive = (one: Replica): boolean => isActive(one) && (!one.task.suspension || isWoken(one))
+
+/** Whether a replica is suspended or about to be, and a request can wake it. */
+export const isAsleep = (one: Replica): boolean =>
+  isActive(one) && !!one.task.suspension && !isAbandoned(one.task) && !isWoken(one)
+
+const isActive = ({ workload }: Replica) => !isFinal(workload.state) && !workload.stop_requested
+const isWoken = ({ task }: Replica) => !!task.suspension?.wanted && !isAbandoned(task)
 
 export const scaledDown: StoredReason = { code: 'scaled_down', text: message('replica.scaled_down') }
 

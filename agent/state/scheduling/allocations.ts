@@ -5,6 +5,7 @@ import type { State, TaskRow } from '../state.ts'
 import { billOf, gpusOf, subjectsOf } from '../quotas/billing.ts'
 import { memoize } from '../core/memoize.ts'
 import { quotaTeamOf } from '../workloads/queries.ts'
+import { isSuspended, runningSince } from '../tasks/suspended.ts'
 
 /**
  * The resources that a user's or team's tasks hold. `gpu` is in whole GPUs, with shares and slices as fractions. `cpu`
@@ -45,7 +46,7 @@ export const billedFrom = 1_700_000_000
 export interface Allocations {
   readonly byNode: ImmutableMap<string, ImmutableMap<string, TaskRow>>
   readonly bySubject: ImmutableMap<string, Held>
-  /** For each workload, the number of its placed tasks and of those that are not saving, and its quota subjects. */
+  /** For each workload, the number of its placed tasks and of those that hold compute, and its quota subjects. */
   readonly byWorkload: ImmutableMap<
     string,
     { readonly tasks: number; readonly active: number; readonly subjects: readonly string[] }
@@ -66,11 +67,21 @@ const noAllocations: Allocations = {
 }
 
 /** Returns whether a task is placed, and its command has not exited. */
+export const hasProcesses = (task: TaskRow): boolean => holdsResources(task.state) && !task.saving
+
+/** Like `hasProcesses`, but false while the task is suspended. */
 export const holdsCompute = (task: TaskRow | undefined): boolean =>
-  !!task && holdsResources(task.state) && !task.saving
+  !!task && hasProcesses(task) && !isSuspended(task)
 
 /** Returns a placed task with only the resources that it still holds. The result must not be written to the state. */
-export const allocatedPart = (task: TaskRow): TaskRow => (task.saving ? diskOnly(task) : task)
+export const allocatedPart = (task: TaskRow): TaskRow =>
+  task.saving ? diskOnly(task) : task.suspension ? withGpuState(task) : task
+
+const withGpuState = memoize((task: TaskRow): TaskRow => {
+  const { memory = 0 } = task.suspension ?? {}
+  const held = isSuspended(task) ? diskOnly(task) : task
+  return { ...held, resources: { ...held.resources, memory: Math.max(held.resources.memory, memory) } }
+})
 
 const diskOnly = memoize(({ gpu: _, ...task }: TaskRow): TaskRow => ({
   ...task,
@@ -130,7 +141,7 @@ const isSameHold = (a: TaskRow, b: TaskRow) =>
   a.node === b.node &&
   a.workload === b.workload &&
   a.resources === b.resources &&
-  a.started_at === b.started_at
+  runningSince(a) === runningSince(b)
 
 const isLeaving = ({ evict, runtime }: TaskRow) => !!evict && runtime !== 'remote'
 
@@ -147,7 +158,7 @@ function withUpdated(allocations: Allocations, task: TaskRow): Allocations {
 function withAdded(allocations: Allocations, state: Tables, task: TaskRow): Allocations {
   const { byNode, byWorkload, leaving, saving } = allocations
   const owner = byWorkload.get(task.workload)
-  const active = (owner?.active ?? 0) + (task.saving ? 0 : 1)
+  const active = (owner?.active ?? 0) + Number(holdsCompute(task))
   const row = state.workloads.get(task.workload)
   // A task whose workload was deleted counts toward no subject.
   const subjects =
@@ -155,7 +166,7 @@ function withAdded(allocations: Allocations, state: Tables, task: TaskRow): Allo
   return {
     byNode:
       task.node === null ? byNode : byNode.update(task.node, ImmutableMap(), (on) => on.set(task.id, task)),
-    bySubject: counted(allocations.bySubject, subjects, task, 1, active === 1 && !task.saving ? 1 : 0),
+    bySubject: counted(allocations.bySubject, subjects, task, 1, active === 1 && holdsCompute(task) ? 1 : 0),
     byWorkload: byWorkload.set(task.workload, { tasks: (owner?.tasks ?? 0) + 1, active, subjects }),
     leaving: isLeaving(task) ? leaving.set(task.id, task) : leaving,
     saving: task.saving ? saving.set(task.id, task) : saving,
@@ -169,13 +180,19 @@ function without(allocations: Allocations, task: TaskRow): Allocations {
   return {
     byNode:
       task.node === null || !on ? byNode : on.size ? byNode.set(task.node, on) : byNode.delete(task.node),
-    bySubject: counted(allocations.bySubject, subjects, task, -1, active === 1 && !task.saving ? -1 : 0),
+    bySubject: counted(
+      allocations.bySubject,
+      subjects,
+      task,
+      -1,
+      active === 1 && holdsCompute(task) ? -1 : 0,
+    ),
     byWorkload:
       tasks === 1
         ? byWorkload.delete(task.workload)
         : byWorkload.set(task.workload, {
             tasks: tasks - 1,
-            active: active - (task.saving ? 0 : 1),
+            active: active - Number(holdsCompute(task)),
             subjects,
           }),
     leaving: task.evict ? leaving.delete(task.id) : leaving,
@@ -192,8 +209,9 @@ function counted(
 ): Allocations['bySubject'] {
   const { cpu, memory, disk } = task.resources
   const gpu = gpusOf(task)
-  const bill = task.started_at === null ? 0 : sign * Math.round(billOf(task) * 100)
-  const since = task.started_at === null ? 0 : Math.floor(Date.parse(task.started_at) / 1000) - billedFrom
+  const began = runningSince(task)
+  const bill = began === null ? 0 : sign * Math.round(billOf(task) * 100)
+  const since = began === null ? 0 : Math.floor(Date.parse(began) / 1000) - billedFrom
   return subjects.reduce((all, subject) => {
     const one = all.get(subject) ?? nothingHeld
     return all.set(subject, {

@@ -21,6 +21,8 @@ import { addsToBacklog, backloggedNodes } from '../tasks/saving.ts'
 import { checkPlanned } from './queue-position.ts'
 import { recordWaits } from './waiting-time.ts'
 import { unhealthyText } from '../nodes/node-health.ts'
+import { nextAttempt, pendingPart } from '../tasks/suspended.ts'
+import { beginResuming } from '../tasks/suspension.ts'
 
 /** Places whole gangs, or nothing. Throws ProblemError if any task does not fit or breaks a rule. */
 export function place(tx: Transaction, { id, placements, edits }: CommandOf<'workload.place'>): void {
@@ -37,7 +39,8 @@ export function place(tx: Transaction, { id, placements, edits }: CommandOf<'wor
   checkQuota(tx, workload, tasks)
   if (workload.cluster) checkRemotePlacement(tx, workload, placements)
   else checkBacklog(tx, workload, placements)
-  recordWaits(tx, workload, tasks)
+  const starting = tasks.filter(({ suspension }) => !suspension)
+  recordWaits(tx, workload, starting)
   const reserved = reservedOn(tx, workload)
   // Use the state from before the placement. The placement's own tasks are counted separately.
   const { state } = tx
@@ -54,15 +57,19 @@ export function place(tx: Transaction, { id, placements, edits }: CommandOf<'wor
       reserved(node, occupants(node.id), placement.gpus)
       free.set(node, take(task, node, placement, free.get(node)))
     }
+    if (task.suspension) {
+      beginResuming(tx, task.id, placement.overdue)
+      continue
+    }
     const taken = () => new Set([...leased, ...tasksOn(state, node.id).map(({ port }) => port)])
     const port = task.rank === undefined ? undefined : leasePort(task, taken())
     if (port) leased.push(port)
     start(tx, port ? { ...task, port } : task, placement, node.name)
   }
-  attachVolumes(tx, row, placements)
+  if (starting.length) attachVolumes(tx, row, placements)
   if (placements.some(({ overdue }) => overdue)) noteOverdueStart(tx, row)
   tx.put('workloads', id, {
-    ...row,
+    ...tx.getOrThrow('workloads', id, 'workload'),
     reason: null,
     ...(row.nominated ? { nominated: null } : {}),
   })
@@ -72,7 +79,7 @@ export function place(tx: Transaction, { id, placements, edits }: CommandOf<'wor
 /** Returns the tasks to place. Throws unless each gang is complete and none of its tasks is still running. */
 function namedTasks(tx: Transaction, workload: Workload, placed: ReadonlyMap<string, Placement>): TaskRow[] {
   const named: TaskRow[] = []
-  for (const gang of gangsOf(workload, tasksFor(tx, workload))) {
+  for (const gang of gangsOf(workload, tasksFor(tx, workload).map(pendingPart))) {
     const waiting = gang.filter(waits)
     if (!waiting.some((task) => placed.has(task.id))) continue
     if (!waiting.every((task) => placed.has(task.id)))
@@ -153,8 +160,10 @@ function freeFor(tx: Transaction, workload: Workload, occupants: (node: string) 
 
 /** Returns the node's free capacity after a placement. Throws if the task does not fit or a device is taken. */
 function take(task: TaskRow, node: NodeRow, { attempt, gpus }: Placement, free: Free): Free {
-  if (attempt !== task.attempt + 1)
+  if (attempt !== nextAttempt(task))
     throw new ProblemError('stale_attempt', `${task.id} is at attempt ${task.attempt}.`)
+  if (task.suspension && (node.id !== task.node || gpus.join() !== task.suspension.gpu))
+    throw new ProblemError('conflict', `${task.id} can resume only on its own GPU.`)
   const short = lacking(asked(task), free.resources)
   if (short.length)
     throw new ProblemError('conflict', `Insufficient ${short.join(', ')} on ${node.id} for ${task.id}.`)

@@ -5,13 +5,14 @@ import type { Victim } from '../tasks/commands.ts'
 import type { Nomination, TaskRow } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'
 import { gangsOf, type Workload, workloadOf } from '../workloads/queries.ts'
-import { evictGang } from '../tasks/eviction.ts'
+import { evictGang, suspendInstead } from '../tasks/eviction.ts'
 import { tasksFor, waits } from '../tasks/gangs.ts'
 import { priorityOf } from './nominations.ts'
 import { isWithinGuarantee, mayReclaim, mayTakeFrom } from './guarantees.ts'
 import { failGang, workloadEvent } from '../workloads/status.ts'
 import { holdsCompute } from './allocations.ts'
 import { checkPlanned } from './queue-position.ts'
+import { canSuspend, pendingPart, runningSince } from '../tasks/suspended.ts'
 
 /**
  * Limits on preemption: a task must have run for `youngestMs`, and is preempted at most `most` times within
@@ -68,7 +69,7 @@ export function nominatedUntil(tx: Transaction, stopping: readonly Workload[]): 
 /** Returns the pending tasks that get the freed capacity. For an array, only the nominated tasks count. */
 function waitingOf(tx: Transaction, preemptor: Workload, nominate: Nominees | undefined): TaskRow[] {
   const named = nominate && new Set(nominate.map(({ task }) => task))
-  return gangsOf(preemptor, tasksFor(tx, preemptor))
+  return gangsOf(preemptor, tasksFor(tx, preemptor).map(pendingPart))
     .filter((gang) => !named || gang.some(({ id }) => named.has(id)))
     .flatMap((gang) => gang.filter(waits))
 }
@@ -90,7 +91,7 @@ function checkVictim(
   if (!tasks.length) throw refuse('none of its tasks is running')
   const now = Date.parse(tx.at)
   const { youngestMs, most, withinMs } = preemptionBounds
-  const young = tasks.some(({ started_at }) => !started_at || now - Date.parse(started_at) <= youngestMs)
+  const young = tasks.map(runningSince).some((since) => !since || now - Date.parse(since) <= youngestMs)
   if (young) throw refuse('it has run for less than 10 minutes')
   const since = new Date(now - withinMs).toISOString()
   const { preempted } = tx.getOrThrow('workloads', workload.id, 'workload')
@@ -143,8 +144,12 @@ function preemptVictim(
   const row = tx.getOrThrow('workloads', id, 'workload')
   const preempted = [...(row.preempted ?? []), tx.at].slice(-preemptionBounds.most)
   tx.put('workloads', id, { ...row, preempted })
-  workloadEvent(tx, row, 'preempted', message('workload.preempted', { name, cause: reason.text }), reason)
-  for (const task of tasks) evictGang(tx, task, { cause: 'preempted', reason, grace_seconds, then: 'queue' })
+  const maySuspend = workload.kind === 'experiment' && tasks.some((task) => canSuspend(tx.state, task))
+  const text = message('workload.preempted', { name, cause: reason.text, ...(maySuspend && { maySuspend }) })
+  workloadEvent(tx, row, 'preempted', text, reason)
+  const eviction = { cause: 'preempted', reason, grace_seconds, then: 'queue' } as const
+  for (const task of tasks)
+    if (!maySuspend || !suspendInstead(tx, task, eviction)) evictGang(tx, task, eviction)
   failGang(tx, id)
 }
 

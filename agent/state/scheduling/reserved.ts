@@ -2,6 +2,7 @@ import type { StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { NodeRow, ReservationRow, State, TaskRow } from '../state.ts'
 import { type Workload, workloadOf } from '../workloads/queries.ts'
+import { limitCountsFrom } from '../tasks/suspended.ts'
 
 /** A workload without a time limit is assumed to run this long, in ms. */
 export const unlimitedMs = 24 * 3600_000
@@ -77,10 +78,8 @@ export function reservedFor(
 }
 
 /** Returns whether a task's time limit ends it by `at` (ms). */
-export function endsBy(workload: Workload, { started_at }: TaskRow, at: number): boolean {
-  return (
-    workload.limit_seconds !== null && started_at !== null && endOf(workload, Date.parse(started_at)) <= at
-  )
+export function endsBy(workload: Workload, task: TaskRow, at: number): boolean {
+  return workload.limit_seconds !== null && endOf(workload, limitCountsFrom(task)) <= at
 }
 
 const startOf = (row: ReservationRow) => Date.parse(row.starts_at)

@@ -3,7 +3,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { allocationOf } from '../quotas/gpu-allocations.ts'
 import type { PastAttempt, TaskRow } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'
-import { accountFor } from '../quotas/accounting.ts'
+import { accountFor, accountForEarlierRuns } from '../quotas/accounting.ts'
 import { noticeDrained } from '../nodes/drained.ts'
 import { failGang, taskEvent, tasksOf } from '../workloads/status.ts'
 import { detachVolumes } from '../volumes/volume-use.ts'
@@ -26,7 +26,11 @@ export function finish(tx: Transaction, task: TaskRow, { state, reason }: End): 
     evict: null,
     finished_at: task.finished_at ?? tx.at,
   }
-  tx.put('tasks', task.id, { ...ended, ...(task.saving && { saving: null }) })
+  tx.put('tasks', task.id, {
+    ...ended,
+    ...(task.saving && { saving: null }),
+    ...(task.suspension && { suspension: null }),
+  })
   taskEvent(tx, task, state, reason)
   attemptEnded(tx, ended)
   requeueFinishedRanks(tx, task)
@@ -81,6 +85,8 @@ function putQueued(tx: Transaction, task: TaskRow, reason: StoredReason, past?: 
     metrics: null,
     evict: null,
     ...(task.saving && { saving: null }),
+    ...(task.suspension && { suspension: null }),
+    ...(task.resumed_at && { resumed_at: null, suspended_seconds: 0 }),
     ...(task.server ? { server: null } : {}),
     ...(task.warnings && { warnings: [] }),
     ...(past && { past: remembered([...(task.past ?? []), past]) }),
@@ -140,6 +146,7 @@ function pastOf(task: TaskRow & { finished_at: string }): PastAttempt {
 /** Called whenever an attempt ends, with the task's row at that time. */
 function attemptEnded(tx: Transaction, task: TaskRow): void {
   accountFor(tx, task)
+  accountForEarlierRuns(tx, task)
   const allocation = allocationOf(tx.state, tx.get('workloads', task.workload), task, Date.parse(tx.at))
   if (allocation && allocation.end > allocation.start) tx.recordAllocation(task.id, allocation)
   if (task.node === null) return

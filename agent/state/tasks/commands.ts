@@ -2,11 +2,12 @@ import type { RunState, StoredReason } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { Eviction, StoredOutput } from '../state.ts'
 import type { Place } from '../workloads/commands.ts'
-import type { UnsavedFiles } from '../workloads/rows.ts'
+import type { Suspension, UnsavedFiles } from '../workloads/rows.ts'
 
 /** Commands that report on attempts, or end them early. */
 export type AttemptCommand =
   | Preempt
+  | SuspensionCommand
   /** Evicts tasks, each with its whole gang. */
   | {
       type: 'workload.evict'
@@ -69,6 +70,22 @@ export interface Victim {
   readonly workload: string
   readonly tasks?: readonly string[]
 }
+
+type OfAttempt = { task: string; attempt: number }
+
+/** No node passes the test before the cluster has state level 5, so older agents never get these. */
+export type SuspensionCommand =
+  | { type: 'node.suspend_test'; node: string; driver: string; failure: string | null }
+  /** Asks to suspend an idle replica. */
+  | { type: 'task.suspend'; task: string }
+  /** The node asks for the memory to save the GPU state to. */
+  | ({ type: 'task.reserve' } & OfAttempt & Pick<Suspension, 'memory' | 'gpu_memory' | 'pids'>)
+  /** The task is frozen with this many bytes of memory, and its GPU is free. */
+  | ({ type: 'task.suspended'; memory: number } & OfAttempt)
+  | ({ type: 'task.wake'; restart?: boolean } & OfAttempt)
+  | ({ type: 'task.restored' } & OfAttempt)
+  /** Takes the action that the suspension had replaced. With `phase`, this applies only in that one. */
+  | ({ type: 'task.fall_back'; cause?: Message | undefined; phase?: Suspension['phase'] } & OfAttempt)
 
 /** Commands about outputs that are not stored. */
 export type UnsavedCommand =

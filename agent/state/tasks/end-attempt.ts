@@ -33,7 +33,7 @@ export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {
     const reason = lostVolumeReason(tx.state, tx.getOrThrow('workloads', task.workload, 'workload'))
     return finish(tx, task, reason && end.state === 'Stopped' ? { ...end, reason } : end)
   }
-  const { evict } = task
+  const evict = task.evict ?? task.suspension?.fallback
   if (evict?.cause === 'completed') return finish(tx, task, { state: 'Succeeded', reason: evict.reason })
   if (end.state === 'Succeeded') completeGang(tx, task)
   if (end.state === 'Succeeded')

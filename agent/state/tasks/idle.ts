@@ -3,7 +3,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'
-import { evictGang } from './eviction.ts'
+import { evictGang, suspendIdle } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { failGang, tasksOf } from '../workloads/status.ts'
 import { notify } from '../settings/notify.ts'
@@ -14,7 +14,7 @@ import type { State } from '../state.ts'
 /** Records that a task is idle or busy again, and stops its gang if the spec has an idle limit. */
 export function idle(tx: Transaction, { task: id, attempt, idle_seconds }: CommandOf<'task.idle'>): void {
   const task = tx.getOrThrow('tasks', id, 'task')
-  if (task.attempt !== attempt || task.state !== 'Running' || task.saving)
+  if (task.attempt !== attempt || task.state !== 'Running' || task.saving || task.suspension)
     throw new ProblemError('stale_attempt', `Attempt ${attempt} of ${id} is not running.`)
   if (idle_seconds === 0) {
     tx.put('tasks', id, { ...task, idle_seconds: idledUntil(task, tx.at), idle_since: null })
@@ -32,7 +32,8 @@ export function idle(tx: Transaction, { task: id, attempt, idle_seconds }: Comma
   const bound = idleStopOf(tx.state, task)
   if (bound === undefined || idle_seconds < bound || task.evict) return
   if (!decidersOf([task, ...peersOf(tx, task)]).every((one) => one.id === id || one.idle_since)) return
-  const { grace_seconds } = workloadFor(tx, task)
+  const { kind, grace_seconds } = workloadFor(tx, task)
+  if (kind === 'session' && suspendIdle(tx, tx.getOrThrow('tasks', id, 'task'), reason)) return
   evictGang(tx, task, { cause: 'idle', reason, grace_seconds, then: 'stop' })
   failGang(tx, task.workload)
 }

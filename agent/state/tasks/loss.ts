@@ -49,7 +49,7 @@ export function lose(tx: Transaction, task: TaskRow, reason: StoredReason): void
     reason,
   )
   if (workload.stop_requested) return finish(tx, task, { state: 'Stopped', reason })
-  if (task.evict) return endAttempt(tx, task, { state: 'Failed', reason })
+  if (task.evict ?? task.suspension) return endAttempt(tx, task, { state: 'Failed', reason })
   if (!hasBegun(task)) return requeueGang(tx, task, reason)
   if (workload.loss_policy.kind === 'hold') return retryOrFail(tx, task, workload, reason)
   const since = new Date(Date.parse(tx.at) - withinMs).toISOString()

@@ -10,6 +10,7 @@ import { tasksFor, waits } from '../tasks/gangs.ts'
 import { updatePosition } from '../scheduling/queue-position.ts'
 import { reservedFor } from '../scheduling/reserved.ts'
 import { tasksOf, workloadEvent } from './status.ts'
+import { limitCountsFrom } from '../tasks/suspended.ts'
 
 /** Extends the time limit of an active workload. The command has the new total, so repeating it changes nothing. */
 export function extend(tx: Transaction, command: CommandOf<'workload.extend'>): Results['workload.extend'] {
@@ -30,8 +31,8 @@ export function extend(tx: Transaction, command: CommandOf<'workload.extend'>): 
   if (most !== null && timeout_seconds > most)
     throw refuse(`cannot be extended: queue ${name} allows at most ${formatDuration(most)} in total`)
   const open = tasksOf(tx, row).filter((task) => !isFinal(task.state))
-  const isOver = ({ started_at }: TaskRow) =>
-    started_at !== null && Date.parse(started_at) + (workload.limit_seconds ?? 0) * 1000 <= Date.parse(tx.at)
+  const isOver = (task: TaskRow) =>
+    limitCountsFrom(task) + (workload.limit_seconds ?? 0) * 1000 <= Date.parse(tx.at)
   if (open.every(isOver)) throw refuse('has reached its time limit and is being stopped', afterwards)
   checkExtension(tx, workload, timeout_seconds, while_pending)
   tx.put('workloads', id, { ...row, spec: { ...row.spec, timeout_seconds } })

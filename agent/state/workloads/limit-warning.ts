@@ -6,13 +6,15 @@ import type { State, TaskRow, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'
 import { limitOf } from './queries.ts'
 import { workloadEvent } from './status.ts'
+import { limitCountsFrom } from '../tasks/suspended.ts'
 
 type Warning = NonNullable<WorkloadRow['limit_warning']>
 
 /** Nobody could react to a warning about a shorter limit. */
 const minLimitSeconds = 60
 
-const isComputing = ({ state, saving, evict }: TaskRow) => state === 'Running' && !saving && !evict
+const isComputing = ({ state, saving, evict, suspension }: TaskRow) =>
+  state === 'Running' && !saving && !evict && !suspension
 
 /** Returns the warning that a job has had, unless its attempt has ended or its limit was extended since. */
 export function currentWarning(state: State, row: WorkloadRow): Warning | undefined {
@@ -32,13 +34,12 @@ export function nextWarning(state: State, row: WorkloadRow): { warning: Warning;
     last?.limit_seconds === limit &&
     (!!row.spec.array || state.tasks.get(last.task)?.attempt === last.attempt)
   if (limit < minLimitSeconds || isWarned) return undefined
-  const startOf = (task: TaskRow) => Date.parse(task.started_at ?? '')
   const [first] = row.tasks
     .flatMap((id) => state.tasks.get(id) ?? [])
     .filter((task) => isComputing(task) && task.started_at)
-    .sort((a, b) => startOf(a) - startOf(b))
+    .sort((a, b) => limitCountsFrom(a) - limitCountsFrom(b))
   if (!first) return undefined
-  const end = startOf(first) + limit * 1000
+  const end = limitCountsFrom(first) + limit * 1000
   const aheadSeconds = Math.min(limit / 2, Math.max(15 * 60, limit / 10))
   return {
     warning: {

@@ -5,7 +5,7 @@ import type { CommandOf, Results } from '../commands.ts'
 import type { State, WorkloadRow } from '../state.ts'
 import type { Transaction } from '../core/transaction.ts'
 import type { Workload } from './queries.ts'
-import { holdsCompute } from '../scheduling/allocations.ts'
+import { hasProcesses } from '../scheduling/allocations.ts'
 import { changeSpec } from './changes.ts'
 import { checkExtension } from './extension.ts'
 import { waits, workloadFor } from '../tasks/gangs.ts'
@@ -48,7 +48,7 @@ export function editWorkload(tx: Transaction, command: CommandOf<'workload.edit'
   if (request.base !== editBaseOf(row))
     throw new ProblemError('conflict', `${row.name} has just been changed.`, { hint: 'Try again.' })
   const before = workloadFor(tx, { workload: id })
-  const isRunning = tasksOf(tx, row).some(holdsCompute)
+  const isRunning = tasksOf(tx, row).some(hasProcesses)
   changeSpec(tx, id, request.spec)
   checkGpusFit(tx, id)
   // The queue's default time limit may have changed since the submission.

@@ -84,7 +84,7 @@ export interface WorkloadRow extends Versioned, AccountMark {
     readonly attempt: number
     readonly limit_seconds: number
     readonly ends_at: string
-  }
+  } | null
   /** The grace period of a GPU job whose spec has none. Other workloads, and old rows, get 10 seconds. */
   readonly default_grace_seconds?: number
   /** When its tasks received the outputs of `spec.resume`. */
@@ -253,6 +253,12 @@ export interface TaskRow extends Versioned {
   readonly resumes?: number
   /** Set from the exit of the command until its outputs are stored. The task is Running, but holds only disk. */
   readonly saving?: { readonly since: string; readonly succeeded: boolean } | null
+  /** Set from the request to suspend the attempt until it runs again. */
+  readonly suspension?: Suspension | null
+  /** The length of this attempt's earlier suspensions together. */
+  readonly suspended_seconds?: number
+  /** When this attempt got its GPU back. Its run time until the suspension has been charged. */
+  readonly resumed_at?: string | null
   /** Set while the attempt is being evicted. */
   readonly evict?: Eviction | null
   /** The idle time of this attempt in seconds, not counting the current idle period. */
@@ -322,7 +328,27 @@ export interface Eviction {
   readonly grace_seconds: number
   /** The next step after the node has stopped the task. */
   readonly then: 'queue' | 'stop' | 'fail'
+  /** The node tries to suspend the task instead. */
+  readonly suspend?: true
   readonly at: string
+}
+
+export interface Suspension {
+  /** The task holds its whole request, except while it is `suspended`. */
+  readonly phase: 'suspending' | 'suspended' | 'resuming'
+  /** What the suspension replaces. It applies after any failure. */
+  readonly fallback: Eviction
+  /** When it was requested, and then when it was complete. */
+  readonly since: string
+  /** The task queues for its GPU. A job always does, and idle work when it is needed again. */
+  readonly wanted: boolean
+  /** The UUID of its GPU. */
+  readonly gpu: string
+  /** The bytes of host memory that it reserves, including `gpu_memory`. It is 0 until the node has measured them. */
+  readonly memory: number
+  readonly gpu_memory: number
+  /** The processes that have GPU state, as the container numbers them. */
+  readonly pids: readonly number[]
 }
 
 export interface PastAttempt {

@@ -40,6 +40,7 @@ import { accountMark } from '../../migrations/rows/workloads.ts'
 import { volumeTeamsOf } from '../volumes/team-volumes.ts'
 import { withQuotaTeam } from '../quotas/quota-team.ts'
 import { projectMark } from './projects.ts'
+import { wantsGpu } from '../tasks/suspended.ts'
 
 /** Ten seconds save no checkpoint of a real model. Sessions and endpoints write none, and should free their GPUs soon. */
 const gpuGraceSeconds = 120
@@ -247,6 +248,8 @@ function stopOne(tx: Transaction, workload: WorkloadRow, force = false, reason?:
 /** Records the pending reason on the pending tasks of a workload. */
 export function queue(tx: Transaction, { id, reason }: CommandOf<'workload.wait'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
+  for (const task of tasksOf(tx, workload).filter(wantsGpu))
+    if (!sameReason(task.reason, reason)) tx.put('tasks', task.id, { ...task, reason })
   const waiting = tasksOf(tx, workload).filter(waits)
   const unchanged = waiting.every((task) => task.state === 'Queued' && sameReason(task.reason, reason))
   const first = waiting[0]

@@ -74,8 +74,10 @@ const columns: Column<Session>[] = [
   },
   {
     title: 'DETAILS',
-    cell: ({ stops_at, reason }) =>
-      stops_at ? `Idle; stops at ${localTime(stops_at)}` : plain(reason?.message ?? '-'),
+    cell: ({ stops_at, reason, resources }) =>
+      stops_at
+        ? `Idle; ${resources.gpu ? 'releases its GPU' : 'stops'} at ${localTime(stops_at)}`
+        : plain(reason?.message ?? '-'),
   },
 ]
 
@@ -277,6 +279,8 @@ async function open(
     for (let shown = ''; ; await sleep(100, undefined, { signal })) {
       const now = await client.call('sessions.get', { params, signal })
       if (now.state === 'ready' || !isActive(now)) return now
+      // A request for a link queues it for its GPU.
+      if (now.state === 'suspended') await client.call('sessions.open', { params, body: {}, signal })
       const step = `${now.name}: ${now.state}${now.node ? ` on ${now.node}` : ''}`
       if (step + now.reason?.code !== shown)
         terminal.err(`${step}${now.reason ? `: ${plain(now.reason.message)}` : ''}\n`)

@@ -103,6 +103,7 @@ function usageTable({ rows, total, currency, from, to }: UsageReport, by: Group)
     { title: 'GPU-HOURS', cell: (row: UsageRow) => hours(row.gpu_hours) },
     { title: 'WASTED', cell: (row: UsageRow) => hours(row.wasted_gpu_hours) },
     { title: 'IDLE', cell: (row: UsageRow) => hours(row.idle_gpu_hours) },
+    { title: 'SUSPENDED', cell: (row: UsageRow) => hours(row.suspended_gpu_hours ?? 0) },
     { title: 'CPU-HOURS', cell: (row: UsageRow) => hours(row.cpu_hours) },
     { title: 'GIB-HOURS', cell: (row: UsageRow) => hours(row.memory_gib_hours) },
     { title: currency.toUpperCase(), cell: (row: UsageRow) => row.money.toFixed(2) },

@@ -87,6 +87,17 @@
     })
   }
 
+  /** JupyterLab gives up on a kernel's connection after a few attempts. */
+  const reconnectAfterSuspension = () => {
+    let wasSuspended
+    addEventListener('submarine-status', ({ detail: { notices } }) => {
+      if (wasSuspended && !notices.suspended)
+        for (const { context } of app.shell.widgets('main'))
+          void context?.sessionContext.session?.kernel?.reconnect()
+      wasSuspended = notices.suspended
+    })
+  }
+
   const pluginsOf = async ({ name: scope, extension, mimeExtension }) => {
     const container = window._JUPYTERLAB[scope]
     if (!container) throw new Error('its script has an error')
@@ -144,6 +155,7 @@
     reloadReplaced()
     showMissedOutput()
     clearAbandonedCells()
+    reconnectAfterSuspension()
   }
   window._JUPYTERLAB ??= {}
   window._JUPYTERLAB[name] = {

@@ -4,6 +4,8 @@
   const storageKey = `dismissed-notices:${base}`
   const unreachable =
     'The session has stopped or is unreachable, so changes cannot be saved. Copy unsaved work before you reload this page.'
+  const suspended =
+    'The session is suspended, and its variables are kept. Resume it to run cells or save. It then waits for its GPU.'
   const list = document.body.appendChild(document.createElement('div'))
   list.className = 'submarine-notices'
   list.style.cssText = 'position:fixed;z-index:99999;inset:auto 20% 32px;font:14px sans-serif'
@@ -29,6 +31,14 @@
       button.before(Object.assign(document.createElement('a'), link, { style }))
       Object.assign(row, { role: 'status' }).style.background = '#dbeafe'
     }
+    if (key === 'suspended') {
+      const resume = Object.assign(button.cloneNode(), { textContent: 'Resume' })
+      resume.addEventListener('click', () => {
+        resume.disabled = true
+        void fetch(`${base}?submarine=resume`, { method: 'POST', redirect: 'manual' })
+      })
+      button.replaceWith(resume)
+    }
     rows.set(key, list.appendChild(row))
     return row
   }
@@ -44,20 +54,23 @@
   let isUsed = false
   for (const type of ['keydown', 'pointerdown', 'wheel']) addEventListener(type, () => (isUsed = true), true)
 
-  let last = {}
+  let status = { notices: {}, replaced: {}, ports: [] }
   let failures = 0
   const poll = async () => {
     const wasUsed = isUsed
     isUsed = false
     try {
-      const detail = await (await fetch(`${base}submarine/status?used=${wasUsed}`)).json()
+      const response = await fetch(`${base}submarine/status?used=${wasUsed}`)
+      const detail = response.headers.has('submarine-suspended')
+        ? { ...status, notices: { suspended } }
+        : await response.json()
       // Listeners can add notices.
       dispatchEvent(new CustomEvent('submarine-status', { detail }))
-      show((last = detail.notices))
+      show((status = detail).notices)
       failures = 0
     } catch {
       isUsed ||= wasUsed
-      if (++failures > 1) show({ ...last, unreachable })
+      if (++failures > 1) show({ ...status.notices, unreachable })
     }
     setTimeout(poll, 3000)
   }

@@ -33,6 +33,8 @@
   /** Only the newest session of a name is of interest. */
   const isNewest = (one: Session) =>
     all.find(({ owner, name }) => owner === one.owner && name === one.name) === one
+  /** The page of a session that waits for its GPU offers a restart. */
+  const isSuspended = ({ state, reason }: Session) => state === 'suspended' || reason?.code === 'awaits_gpu'
   const rows = $derived([
     ...all.filter(isActive),
     ...all.filter((one) => !isActive(one) && isNewest(one)).slice(0, 5),
@@ -75,7 +77,11 @@
       </small>{/if}
   {:else if key === 'state'}
     <State state={one.state} />
-    <small>{one.stops_at ? t.stopsAt(clockTime(one.stops_at)) : one.reason && reasonText(one.reason)}</small>
+    <small>
+      {one.stops_at
+        ? t.stopsAt(clockTime(one.stops_at), one.resources.gpu)
+        : one.reason && reasonText(one.reason)}
+    </small>
   {:else if key === 'node'}{one.cluster ?? one.node ?? unknown}
   {:else}{t.sizeOf(one.resources.cpu, bytes(one.resources.memory), one.resources.gpu)}{/if}
 {/snippet}
@@ -94,6 +100,16 @@
         {#if one.editor}
           <Button small label={t.openPortOf(one.name)} onclick={() => (portOf = one.id)}>{t.openPort}</Button>
         {/if}
+      {/if}
+      {#if isSuspended(one) && (one.shared || one.owner === login.user)}
+        <Button
+          small
+          kind="primary"
+          label="{t.resume} {one.name}"
+          onclick={() => void openSession(shell, one.id)}
+        >
+          {t.resume}
+        </Button>
       {/if}
       {#if one.shared && login.may('experiments.share', one)}
         <Button small label="{t.invite} {one.name}" onclick={() => (invited = one)}>{t.invite}</Button>

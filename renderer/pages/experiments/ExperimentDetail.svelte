@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { shownState } from '../../../contract/workload/tasks.ts'
   import type { WorkloadDataKind } from '../../../contract/cluster/retention.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
@@ -92,7 +93,7 @@
   >
     {#snippet beside()}
       {#if isBuild && experiment.state === 'Succeeded'}<span class="muted">{steps.built}</span>{:else}<Status
-          state={experiment.saving ? 'Saving' : experiment.state}
+          state={shownState(experiment)}
           large
           {...experiment.stop_requested && !experiment.finished_at ? { note: t.isStopping } : {}}
         />{/if}

@@ -33,7 +33,9 @@
   // Tasks can start at different times, so the latest start determines the deadline.
   const endsBy = $derived.by(() => {
     const limit = experiment.limit_seconds
-    const running = experiment.tasks.filter(({ state, saving }) => state === 'Running' && !saving)
+    const running = experiment.tasks.filter(
+      ({ state, saving, suspended }) => state === 'Running' && !saving && !suspended,
+    )
     const starts = running.flatMap(({ started_at }) => (started_at ? Date.parse(started_at) : []))
     return limit && starts.length ? new Date(Math.max(...starts) + limit * 1000).toISOString() : undefined
   })

@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { shownState } from '../../../contract/workload/tasks.ts'
   import { tagsOf } from '../../../contract/workload/experiment-search.ts'
   import type { ExperimentSummary } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
@@ -64,7 +65,7 @@
   })
 </script>
 
-{#snippet state(row: ExperimentSummary)}<Status state={row.saving ? 'Saving' : row.state} />
+{#snippet state(row: ExperimentSummary)}<Status state={shownState(row)} />
   <TimeLimitBadge of={row} /><OomBadge of={row} /><WarningBadge of={row} />{/snippet}
 {#snippet name(row: ExperimentSummary)}<div class="name" title={row.name}>{row.name}</div>{/snippet}
 {#snippet command(row: ExperimentSummary)}

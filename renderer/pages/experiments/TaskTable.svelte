@@ -2,7 +2,7 @@
   import ShieldOff from '@lucide/svelte/icons/shield-off'
   import Unplug from '@lucide/svelte/icons/unplug'
   import type { Task } from '../../../contract/api/objects.ts'
-  import { taskName } from '../../../contract/workload/tasks.ts'
+  import { shownState, taskName } from '../../../contract/workload/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/tasks.ts'
@@ -53,7 +53,7 @@
   <a href={href('experiment', { id: task.workload })}>{nameOf?.(task.workload) ?? task.workload}</a>
 {/snippet}
 {#snippet state(task: Task)}<span title={task.reason && localized(task.reason)}>
-    <Status state={task.saving ? 'Saving' : task.state} />
+    <Status state={shownState(task)} />
   </span>
   <OomBadge of={task} />{/snippet}
 {#snippet node(task: Task)}

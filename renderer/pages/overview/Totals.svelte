@@ -10,8 +10,10 @@
 
   const { work, reservations }: { work: readonly Work[]; reservations: readonly Reservation[] } = $props()
   const { cluster, login } = getConsole()
-  const running = $derived(work.filter(({ state }) => holdsResources(state)))
-  const pending = $derived(work.filter(({ state }) => !holdsResources(state) && !isFinal(state)))
+  const running = $derived(work.filter(({ state }) => state !== 'Suspended' && holdsResources(state)))
+  const pending = $derived(
+    work.filter(({ state }) => state !== 'Suspended' && !holdsResources(state) && !isFinal(state)),
+  )
   const gpus = $derived(freeGpus(cluster.nodes, reservedForOthers(reservations, login.actor, clock.now)))
 </script>
 

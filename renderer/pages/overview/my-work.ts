@@ -16,7 +16,7 @@ export interface Work {
   readonly kind: 'experiment' | 'session' | 'replica'
   readonly name: string
   readonly at: string
-  readonly state: RunState
+  readonly state: RunState | 'Suspended'
   readonly details: string
   readonly gpus: number
   readonly nodes: readonly (string | null)[]
@@ -30,7 +30,8 @@ interface Owned {
   readonly endpoints: readonly Endpoint[]
 }
 
-const states: Partial<Record<Session['state'] | Endpoint['state'], RunState>> = {
+const states: Partial<Record<Session['state'] | Endpoint['state'], Work['state']>> = {
+  suspended: 'Suspended',
   pending: 'Queued',
   starting: 'Starting',
   ready: 'Running',
@@ -66,11 +67,11 @@ function ofJob(job: ExperimentSummary, active: readonly ExperimentSummary[]): Wo
   return {
     kind: 'experiment',
     name,
-    state,
+    state: job.suspended ? 'Suspended' : state,
     created_at,
     at: href('experiment', { id }),
     details: why || (progressText(job) ?? command),
-    gpus: parts.reduce((sum, { gpus }) => sum + gpus, 0),
+    gpus: parts.reduce((sum, { gpus, suspended }) => sum + (suspended ? 0 : gpus), 0),
     nodes: parts.flatMap(({ spec, nodes }) => spec.cluster ?? nodes.map((node) => node.name)),
   }
 }
@@ -79,10 +80,10 @@ function ofSession(session: Session): Work[] {
   const { name, reason, stops_at, created_at } = session
   const state = states[session.state]
   const why = stops_at
-    ? t.idleUntil(hourOf(Date.parse(stops_at)))
+    ? t.idleUntil(hourOf(Date.parse(stops_at)), session.resources.gpu)
     : reason && (shortReason(reason, language) ?? localized(reason))
   const details = why ?? session.environment ?? ''
-  const gpus = session.resources.gpu
+  const gpus = state === 'Suspended' ? 0 : session.resources.gpu
   const nodes = [session.cluster ?? session.node]
   return state
     ? [{ kind: 'session', name, at: href('notebooks'), state, details, gpus, nodes, created_at }]
@@ -93,7 +94,7 @@ function ofEndpoint(endpoint: Endpoint): Work[] {
   const { id, name, reason, revisions, created_at } = endpoint
   const state = endpoint.state === 'failed' ? 'Failed' : states[endpoint.state]
   if (!state) return []
-  const replicas = endpoint.replicas.filter((one) => one.state !== 'failed' && one.state !== 'stopped')
+  const replicas = endpoint.replicas.filter((one) => !['failed', 'stopped', 'suspended'].includes(one.state))
   const gpusOf = (number: number) =>
     revisions.find(({ revision }) => revision === number)?.resources?.gpu ?? 0
   return [

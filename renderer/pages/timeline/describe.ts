@@ -45,6 +45,7 @@ export function detailsOf({ bar, row }: Item, { from, load_step_seconds: step }:
     period,
     `${t.hoursInView}: ${hoursText(bar.gpu_hours)}${load === null ? '' : ` · ${t.meanLoad}: ${percent(load)}`}`,
     ...(bar.state === 'running' ? [`${t.running} · ${limit}`] : []),
+    ...(bar.state === 'suspended' ? [t.suspended] : []),
     ...(bar.job?.id === null ? [t.unavailable] : []),
   ]
 }

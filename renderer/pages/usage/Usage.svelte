@@ -53,13 +53,14 @@
     cell: value,
     end: true,
     // The total is the last row in every sort order.
-    by: (row) => (row === total ? null : row[key]),
+    by: (row) => (row === total ? null : (row[key] ?? null)),
   })
   const compute = [
     figure('attempts', t.attempts),
     figure('gpu_hours', t.gpuHoursUsed),
     figure('wasted_gpu_hours', t.wasted),
     figure('idle_gpu_hours', t.idle),
+    figure('suspended_gpu_hours', t.suspended),
     figure('cpu_hours', t.cpuHours),
   ]
   const serving = [

@@ -9,6 +9,7 @@ import type { Archived, GpuAllocation, State } from '../../../state/state.ts'
 import type { Archive } from '../../../store/metadata/archive.ts'
 import { tasksOf } from '../../access/authorize.ts'
 import { gpuHolder } from '../gpu-holders.ts'
+import { isSuspended } from '../../../state/tasks/suspended.ts'
 
 export interface ShownAllocation extends GpuAllocation {
   /** Absent if the attempt has ended. */
@@ -69,7 +70,9 @@ function chargedMs({ ledger }: State, period: Period): number {
 function* current(state: State, now: number): Generator<ShownAllocation> {
   for (const task of state.tasks.values()) {
     const one =
-      holdsResources(task.state) && allocationOf(state, state.workloads.get(task.workload), task, now)
+      holdsResources(task.state) &&
+      !isSuspended(task) &&
+      allocationOf(state, state.workloads.get(task.workload), task, now)
     if (!one) continue
     const limit = gpuHolder(state, task)?.ends_at
     yield task.saving ? one : { ...one, state: 'running', ...(limit && { limit: Date.parse(limit) }) }
@@ -90,7 +93,15 @@ function listedAttempts(state: State, { workload, tasks }: Archived, now: number
   return tasks.flatMap((task) =>
     [...(task.past ?? []), ...(isFinal(task.state) ? [task] : [])]
       .filter(({ started_at }) => started_at !== null)
-      .flatMap((attempt) => allocationOf(state, row, { ...task, ...attempt, saving: null }, now) ?? []),
+      .flatMap(
+        (attempt) =>
+          allocationOf(
+            state,
+            row,
+            { ...task, ...attempt, saving: null, suspension: null, resumed_at: null },
+            now,
+          ) ?? [],
+      ),
   )
 }
 

@@ -171,7 +171,7 @@ function barView({ start, end, attempts, source, usage }: Bar, readable: Readonl
   const isReadable = !!source && readable.has(source.job.id)
   const user = largestFirst(usage)[0]?.[0] ?? null
   return {
-    state: source?.state ?? 'ended',
+    state: source?.state ?? (source?.suspended ? 'suspended' : 'ended'),
     start: Math.round(start / 1000),
     end: Math.round(end / 1000),
     ...(source?.limit && { limit: Math.round(source.limit / 1000) }),

@@ -26,6 +26,8 @@ import { preemptionBounds } from '../../../state/scheduling/preemption.ts'
 import { getEndpoint, setStatus, withRevision } from './revisions.ts'
 import { requestStop } from '../../../state/workloads/status.ts'
 import { create } from '../../../state/workloads/rules.ts'
+import { pendingPart } from '../../../state/tasks/suspended.ts'
+import { suspendIdle } from '../../../state/tasks/eviction.ts'
 
 /** A failure after this many ms without one starts the back-off again. */
 const failuresForgottenMs = 10 * 60_000
@@ -130,14 +132,15 @@ export function yieldTo(
   { waiter: id, places, replicas }: CommandOf<'endpoints.yield'>,
 ): void {
   const waiter = workloadOf(tx.state, id)
-  if (!waiter || waiter.stop_requested || !tasksFor(tx, waiter).some(waits))
+  if (!waiter || waiter.stop_requested || !tasksFor(tx, waiter).map(pendingPart).some(waits))
     throw new ProblemError('conflict', `${id} is not pending.`)
   let longest = 0
   for (const { id: replica, scales_down } of replicas) {
     const workload = tx.getOrThrow('workloads', replica, 'workload')
     const row = getEndpoint(tx, workload.replica?.endpoint ?? '')
-    if (workload.stop_requested || isFinal(workload.state)) throw outdated(row.id)
-    requestStop(tx, workload, scaledDown)
+    const task = tx.getOrThrow('tasks', workload.tasks[0] ?? '', 'task')
+    if (workload.stop_requested || isFinal(workload.state) || task.suspension) throw outdated(row.id)
+    if (!scales_down || !suspendIdle(tx, task, scaledDown)) requestStop(tx, workload, scaledDown)
     longest = Math.max(
       longest,
       ...Object.values(workload.spec.roles).map((role) => role.server?.drain_seconds ?? 0),

@@ -14,6 +14,7 @@ import { tableOf } from '../../index.ts'
 import { EndpointService } from '../service.ts'
 import { endpointController } from '../controller.ts'
 import { LoadTable } from '../load-table.ts'
+import { findFallbacks } from '../../../scheduler/fallbacks.ts'
 
 const system: Actor = { kind: 'system' }
 
@@ -107,6 +108,7 @@ export class Simulation {
         ),
       )
       if (command) this.propose(command)
+      for (const fallback of finish(findFallbacks(this.state, calm(now)))) this.propose(fallback)
       each()
     }
   }
@@ -139,7 +141,10 @@ export class Simulation {
   #advance(task: TaskRow): void {
     const { id, spec, stop_requested, replica } = this.state.workloads.get(task.workload) ?? {}
     if (!id) return
-    if (stop_requested || task.evict) return this.exit(id, 'Stopped')
+    if (stop_requested || (task.evict && !task.evict.suspend)) return this.exit(id, 'Stopped')
+    const named = { task: task.id, attempt: task.attempt, memory: 2 ** 30 }
+    if (task.suspension?.phase === 'suspending') return this.propose({ type: 'task.suspended', ...named })
+    if (task.suspension?.phase === 'resuming') return this.propose({ type: 'task.restored', ...named })
     const started_at = new Date(this.world.now).toISOString()
     if (task.state === 'Starting') return this.#report(task, { state: 'Running', started_at })
     if (!replica || task.server || this.isLoading) return

@@ -14,7 +14,8 @@ export function countersOf({
   const memory = memory_stats?.usage
   if (!cpu || !memory) return undefined
   // Inactive page cache is reclaimable, so it does not count as used memory.
-  const files = memory_stats.stats as { inactive_file?: number; total_inactive_file?: number } | undefined
+  const files = memory_stats.stats as
+    Partial<Record<`${'total_' | ''}${'in' | ''}active_file`, number>> | undefined
   const cached = files?.total_inactive_file ?? files?.inactive_file ?? 0
   const links = networks ? Object.values(networks) : undefined
   const io = blkio_stats?.io_service_bytes_recursive as
@@ -26,6 +27,7 @@ export function countersOf({
   return {
     cpuSeconds: cpu / 1e9,
     memory: Math.max(0, memory - cached),
+    activeCache: files?.total_active_file ?? files?.active_file,
     ...pagingOf(memory_stats),
     ...(links
       ? {

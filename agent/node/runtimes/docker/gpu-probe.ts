@@ -3,7 +3,7 @@ import type Docker from 'dockerode'
 import { within } from '../../host/deadline.ts'
 import { deviceGroups, listedInside } from './devices.ts'
 import { gone, messageOf, statusOf } from '../../host/docker-engine.ts'
-import { type GpuMethod, gpuRequest } from './gpu-request.ts'
+import { type GpuMethod, type GpuRequest, gpuRequest } from './gpu-request.ts'
 import { helperLimits } from './helper-limits.ts'
 import { hostLibraries, libraryPath } from '../../environment/host-libraries.ts'
 import { idleProgram } from './idle-image.ts'
@@ -11,6 +11,7 @@ import { nvidiaFiles } from './nvidia-files.ts'
 import type { Owner } from './owner.ts'
 import { sandboxImageId } from './sandbox.ts'
 import type { HostDevices } from '../../host/detect/gpu-watch.ts'
+import type { Bind } from '../../attempt/runtime.ts'
 
 export type Probed =
   /** `cause` is part of a sentence. */
@@ -44,7 +45,7 @@ export class GpuProbe {
     host: HostDevices,
     env: Readonly<Record<string, string>> = {},
   ): Promise<Probed> {
-    const spec = await this.#spec(await sandboxImageId(docker), method, uuid, host)
+    const spec = await this.#spec(await sandboxImageId(docker), gpuRequest(method, [uuid], []), uuid, host)
     spec.Env.push(...Object.entries(env).map(([name, value]) => `${name}=${value}`))
     let container: Docker.Container | undefined
     try {
@@ -59,7 +60,25 @@ export class GpuProbe {
     }
   }
 
-  async #spec(Image: string, method: GpuMethod, uuid: string, { gpus }: HostDevices) {
+  /** Starts an idle container with these mounts, and enough memory for a CUDA context. The caller removes it. */
+  async start(docker: Docker, request: GpuRequest, uuid: string, host: HostDevices, binds: readonly Bind[]) {
+    const spec = await this.#spec(await sandboxImageId(docker), request, uuid, host, binds)
+    const HostConfig = { ...spec.HostConfig, Memory: 8 * memory, MemorySwap: 8 * memory, IpcMode: 'private' }
+    const container = await docker.createContainer({ ...spec, HostConfig })
+    await within(120_000, container.start(), 'the Docker Engine').catch(async (error: unknown) => {
+      await container.remove({ force: true }).catch(gone)
+      throw error
+    })
+    return container
+  }
+
+  async #spec(
+    Image: string,
+    request: GpuRequest,
+    uuid: string,
+    { gpus }: HostDevices,
+    binds: readonly Bind[] = [],
+  ) {
     // Tasks do not run as root. An agent that is not root can only look into containers of its own UID.
     const uid = process.getuid?.() || 65534
     return {
@@ -78,8 +97,8 @@ export class GpuProbe {
         ReadonlyRootfs: false,
         NetworkMode: 'none',
         GroupAdd: await deviceGroups(gpus.filter((gpu) => gpu.uuid === uuid)),
-        Binds: (await hostLibraries()).map(({ source, target }) => `${source}:${target}:ro`),
-        ...gpuRequest(method, [uuid], []),
+        Binds: [...(await hostLibraries()), ...binds].map(({ source, target }) => `${source}:${target}:ro`),
+        ...request,
       },
     } satisfies Docker.ContainerCreateOptions
   }

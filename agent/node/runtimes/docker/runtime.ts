@@ -18,6 +18,7 @@ import {
   type Execution,
   type Exit,
   type Found,
+  type GpuStateMove,
   type Launch,
   type Layer,
   type LayerCopy,
@@ -75,6 +76,7 @@ import type { TaskNetwork } from '../../host/sockets.ts'
 import type { HostDevices } from '../../host/detect/gpu-watch.ts'
 import { SelfTest } from './self-test.ts'
 import { MissedExit } from './missed-exit.ts'
+import { moveGpuState, nodeBind } from './gpu-state.ts'
 
 export interface DockerOptions {
   readonly engine: DockerEngine
@@ -91,6 +93,8 @@ export interface DockerOptions {
   readonly devices?: () => HostDevices
   /** Without it, tasks get no NVIDIA GPUs. */
   readonly attachment?: Pick<GpuAttachment, 'request' | 'features' | 'recover'> | undefined
+  /** Resolves when the agent itself no longer uses these GPUs. */
+  readonly freeGpus?: (uuids: readonly string[]) => Promise<void>
   /** Mounted in every container. */
   readonly binds?: readonly Bind[]
   /** Returns the current settings. Without it, the default rules apply. */
@@ -181,6 +185,7 @@ export class DockerRuntime implements Runtime {
   async #start(launch: Launch, signal?: AbortSignal): Promise<Found> {
     const docker = await this.#options.engine.client()
     this.#logs.prepare()
+    await this.#options.freeGpus?.(launch.gpus)
     if (!this.selfTest.found) await this.selfTest.full()
     // The container's name is unique, so creating it detects a duplicate without an extra lookup on every start.
     const { id, isNew, image, setup } = await this.#create(docker, launch, signal)
@@ -353,6 +358,15 @@ export class DockerRuntime implements Runtime {
     if ((await container.inspect()).State.Paused) await container.unpause()
   }
 
+  async moveGpuState(found: Found, move: GpuStateMove): Promise<void> {
+    return moveGpuState((await this.#options.engine.client()).getContainer(found.handle), move)
+  }
+
+  async limitMemory(found: Found, bytes: number): Promise<void> {
+    const container = (await this.#options.engine.client()).getContainer(found.handle)
+    await within(30_000, container.update({ Memory: bytes, MemorySwap: bytes }), 'the Docker Engine')
+  }
+
   async stop(found: Found, graceSeconds: number): Promise<void> {
     const docker = await this.#options.engine.client()
     const container = docker.getContainer(found.handle)
@@ -445,6 +459,8 @@ export class DockerRuntime implements Runtime {
       ...(launch.sandboxBinds ?? []),
       ...(this.#options.binds ?? []),
     ]
+    const maySuspend = launch.gpus.length === 1 && !launch.sandboxBinds
+    if (maySuspend && !binds.some(({ target }) => target === nodeBind.target)) binds.push(nodeBind)
     const spec = containerSpec({ ...launch, cache, binds }, id, this.#options.owner, {
       ...host,
       ...joins,
