@@ -25,6 +25,7 @@ export const readersByFile: Record<string, Reader | { exempt: string }> = {
   'node/inputs/gang-outputs.ts': 'retry',
   'node/inputs/inputs.ts': 'input',
   'node/inputs/restore.ts': 'retry',
+  'node/launch/check-access.ts': { exempt: 'only checks access before a suspended task resumes' },
   'node/launch/earlier-changes.ts': { exempt: 'reads a session, which has one task' },
   'node/outputs/outputs.ts': { exempt: "saves a task's own files" },
   'node/outputs/repeated-directory.ts': { exempt: 'only gives a hint' },
