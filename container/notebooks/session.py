@@ -160,7 +160,9 @@ class Activity:
         left = max(0 if self.is_warned else 1, round(self.last + idle_seconds - time.time()))
         is_due = left <= min(600, idle_seconds / 2)
         ending = "gives up its GPU" if os.environ.get("NVIDIA_VISIBLE_DEVICES", "").startswith("GPU-") else "stops"
-        notices["idle"] = is_due and f"This session is idle and {ending} in {left} s. Click anywhere to keep it running."
+        notices["idle"] = (
+            is_due and f"This session is idle and {ending} in {left} s. Click anywhere to keep it running."
+        )
         if not left:
             # A suspended session can be ended without running again.
             await sync(scans=True)

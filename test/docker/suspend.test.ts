@@ -197,7 +197,8 @@ server.make_server('', 8000, lambda _, start: start('200 OK', []) and [born]).se
     const options =
       '--name model --gpu 1 --cpu 0.5 --memory 256Mi --port 8000 --min-replicas 0 --idle-timeout 10s'
     expect(await cli('serve', ...options.split(' '), '--', 'sh', '-c', server)).toContain('curl')
-    const call = () => cli('endpoint', 'call', 'model', '--data', '{}')
+    // A slow wake also prints its progress.
+    const call = async () => /born \S+/.exec(await cli('endpoint', 'call', 'model', '--data', '{}'))?.[0]
     const first = await call()
     expect(first).toContain('born')
     const replicas = async () =>
