@@ -11,11 +11,10 @@ beforeEach(async () => {
   hasTerminal = async () => false
   world = await World.create(2)
   agents = world.agents.map((agent) => new KeepAlives(agent, ({ task }) => hasTerminal(task)))
-})
-afterEach(async () => {
+  // The tests count the sweeps, and the real timer would add some on a slow machine.
   for (const agent of agents) agent.stop()
-  await world.close()
 })
+afterEach(() => world.close())
 
 function specOf(fields: object) {
   const parsed = parseSpec({ name: 'shell', command: 'bash', ...fields })
