@@ -16,7 +16,7 @@ export const extended = [
   'test/docker/{abandoned,attach,base-image,engine,exec,failures,image-archives,image-setup,images}.test.ts',
   'test/docker/{logs,models,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
-  'test/e2e/{accessibility,computes,data,demo,files,flows,https,images,members,mirror,model-calls,overview}.test.ts',
+  'test/e2e/{accessibility,computes,data,demo,files,flows,forms,https,images,members,mirror,model-calls,overview}.test.ts',
   'test/e2e/{pending-jobs,retention,run-media,serving,tenants,terminal,timeline,users}.test.ts',
   'test/e2e/desktop/*.test.ts',
   'test/isolation/{abuse,stalls}.test.ts',

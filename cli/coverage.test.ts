@@ -12,6 +12,7 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'endpoints.invoke': 'the console uses it; the CLI calls the gateway',
   'endpoints.upload': 'the console uses it; the CLI calls the gateway',
   'cluster.join': 'agents call it',
+  'backups.run': 'the console uses it; the CLI repeats `cluster backup`',
   'identityProviders.public': 'the buttons of the login page',
   'login.begin': 'browsers are sent there',
   'login.end': 'browsers are sent there',

@@ -44,6 +44,27 @@ describe('the audit log over HTTP', () => {
     })
   })
 
+  it('finds and exports records by the name of a deleted experiment or a node, and by parts', async () => {
+    const headers = await logIn()
+    const [task = ''] = agent.world.submit('exp-1', { name: 'second' })
+    agent.world.run('exp-1')
+    agent.world.finish(task)
+    const post = (path: string, body: object) =>
+      agent.fetch(`/api/v2/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })
+    await post('deletions', { targets: [{ kind: 'experiment', ref: 'exp-1' }], permanent: true })
+    await post('nodes/host-2/cordon', {})
+    const deletion = { actor: 'user:admin', action: 'experiment.delete', name: 'second' }
+    for (const object of ['second', 'SEC', 'exp-1', 'experiment/second'])
+      expect((await list(headers, `?action=delete&object=${object}`)).items).toMatchObject([deletion])
+    expect((await list(headers, '?object=node/host-2')).items).toMatchObject([
+      { action: 'node.cordon' },
+      { action: 'node.join' },
+    ])
+    expect(await (await agent.fetch('/api/v2/audit.jsonl?action=delete', { headers })).json()).toMatchObject(
+      deletion,
+    )
+  })
+
   it('denies a task access to the audit log, and records repeated denials once', async () => {
     agent.world.submit('e1')
     const [token = ''] = agent.world.run('e1')

@@ -8,7 +8,7 @@ export function auditHandlers({ audit }: CoreServices): Pick<Handlers, keyof typ
   return {
     'audit.list': ({ actor, query }) => audit.list(actor, query),
     'audit.export': async ({ actor, query }) => {
-      const records = await audit.export(actor, query.after)
+      const records = await audit.export(actor, query)
       return {
         name: 'audit.jsonl',
         type: 'application/jsonl',

@@ -62,6 +62,7 @@ export function coreHandlers(services: Services) {
 
     'backups.get': ({ actor, query }) => backups.get(actor, query.consistency),
     'backups.start': ({ actor, body }) => backups.start(actor, body),
+    'backups.run': ({ actor, query }) => backups.run(actor, query.id),
     'backups.cancel': ({ actor, query }) => backups.cancel(actor, query.id),
     'backups.file': async ({ actor, body }) => {
       const file = await backups.file(actor, body)
@@ -71,7 +72,7 @@ export function coreHandlers(services: Services) {
     'cluster.backup': async ({ actor, body }) => {
       const bytes = await cluster.backup(actor, body)
       await services.audit.note(actor, backupTaken)
-      return { ...inert, name: 'cluster.backup', open: async () => Readable.from(bytes) }
+      return { ...inert, name: 'cluster.backup', open: async () => Readable.from(backups.recorded(bytes)) }
     },
 
     'nodes.list': ({ actor, query }) => nodes.list(actor, query),

@@ -267,7 +267,13 @@ describe('API routes', () => {
       expect(await codeOf(response)).toBe('bad_credentials')
       return
     }
-    if (id === 'login.device' || id === 'login.poll' || id === 'backups.start' || id === 'trash.restore') {
+    if (
+      id === 'login.device' ||
+      id === 'login.poll' ||
+      id === 'backups.start' ||
+      id === 'backups.run' ||
+      id === 'trash.restore'
+    ) {
       // An LDAP provider has no device flow, the backup names no real storage, and the trash is empty.
       expect(await codeOf(response)).toBe('not_found')
       return

@@ -32,8 +32,9 @@ export function clusterFamilies(cluster: Cluster, now: number): Family[] {
 const count = (name: string, help: string, value: number) => gauge(`submarine_cluster_${name}`, help, value)
 
 function hasBackupFailed({ backups }: State, now: number): boolean {
-  const { error, next_run } = backups.get('scheduled') ?? {}
-  return !!error || now - Date.parse(next_run ?? '') > 86_400_000
+  return backups.some(
+    ({ cron, error, next_run }) => !!cron && (!!error || now - Date.parse(next_run ?? '') > 86_400_000),
+  )
 }
 
 function queueFamilies(state: State, now: number): Family[] {

@@ -195,6 +195,7 @@ const rules: Rules<Command> = {
   'backup.cancel': backups.cancel,
   'backup.progress': backups.progress,
   'backup.end': backups.end,
+  'backup.downloaded': backups.downloaded,
   'release.import': upgrade.importRelease,
   'upgrade.start': upgrade.start,
   'upgrade.turn': upgrade.turn,

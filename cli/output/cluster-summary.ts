@@ -10,7 +10,7 @@ const ageOf = (at: string) =>
 
 /** Returns the rows of the summary. `stored` is the size of the data on the fullest disk's node, if it is known. */
 export function summaryRows(summary: ClusterSummary, stored: number | undefined): [string, string][] {
-  const { nodes, gpus, pending, fullest_disk: disk, last_backup, release } = summary
+  const { nodes, gpus, pending, fullest_disk: disk, last_backup, last_download, release } = summary
   const parts = disk && stored !== undefined ? partsOf(disk, disk.has_store ? stored : 0) : []
   const contents = parts.map(([part, bytes]) => `${partNames[part]} ${formatBytes(bytes)}`).join(', ')
   const fullest =
@@ -21,7 +21,14 @@ export function summaryRows(summary: ClusterSummary, stored: number | undefined)
     ['gpus', `${gpus.used} of ${gpus.total} in use`],
     ['queue', `${pending} pending`],
     ['fullest disk', plain(fullest ?? 'unknown')],
-    ['last backup', last_backup ? `${plain(last_backup)} (${ageOf(last_backup)})` : 'never'],
+    [
+      'last backup',
+      last_backup
+        ? `${plain(last_backup)} (${ageOf(last_backup)})`
+        : last_download
+          ? `downloaded ${ageOf(last_download)}; none on a storage`
+          : 'never',
+    ],
     ['release', plain(`${release.version} of ${release.date} (${ageOf(release.date)})`)],
   ]
 }

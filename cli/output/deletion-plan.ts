@@ -24,14 +24,23 @@ const objectColumns: Column<PlannedObject>[] = [
   { title: 'ACTION', cell: ({ action }) => actions[action] },
 ]
 
+export const dependantName = ({ kind, name, owner }: Dependant): string =>
+  (name === null ? `a private ${kindText(kind)}` : `${kindText(kind)} ${name}`) +
+  (owner ? ` of ${owner}` : '')
+
 function dependantLine(dependant: Dependant, force: boolean): string {
-  const { target, reason, kind, name, owner, blocks, can_force, fallback } = dependant
-  const what = name === null ? `a private ${kindText(kind)}` : `${kindText(kind)} ${name}`
-  const relation = { uses: `uses ${target}`, pinned: 'is pinned', active: 'is still active' }[reason]
+  const { target, reason, kind, blocks, can_force, fallback } = dependant
+  const relation = {
+    uses: `uses ${target}`,
+    pinned: 'is pinned',
+    active: 'is still active',
+    lineage: `names ${target} in its lineage`,
+    rollback: `needs ${target} for a rollback`,
+  }[reason]
   const fate = fallback ? `will use the older experiment ${plain(fallback)}` : 'will fail'
   const forced = reason !== 'uses' ? 'overridden by --force' : kind === 'alias' ? 'will be removed' : fate
   const effect = !can_force ? 'blocks the deletion' : force ? forced : 'needs --force'
-  return `  ${plain(`${what}${owner ? ` of ${owner}` : ''} ${relation}`)}${blocks ? ` (${effect})` : ''}\n`
+  return `  ${plain(`${dependantName(dependant)} ${relation}`)}${blocks ? ` (${effect})` : ''}\n`
 }
 
 function freedLines({ freed, objects, restorable_until }: DeletionPlan): string {

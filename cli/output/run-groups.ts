@@ -1,11 +1,19 @@
 import type { MetricStatistics, RunGroup } from '../../contract/tracking/groups.ts'
-import { figure } from './runs.ts'
+import { figuresFor } from './runs.ts'
 import { type Column, plain, table } from './table.ts'
 
-function statisticsText(statistics: MetricStatistics | undefined, finished: number): string {
+function statisticsText(
+  statistics: MetricStatistics | undefined,
+  finished: number,
+  figure: (mean: number) => string,
+): string {
   if (!statistics?.count || statistics.mean === null) return '-'
   const { mean, std, count } = statistics
-  return figure(mean) + (std === null ? '' : ` ± ${figure(std)}`) + (count < finished ? ` (n=${count})` : '')
+  return (
+    figure(mean) +
+    (std === null ? '' : ` ± ${figuresFor([])(std)}`) +
+    (count < finished ? ` (n=${count})` : '')
+  )
 }
 
 function notesOf({ unfinished, unsure, code_versions, metrics }: RunGroup): string {
@@ -29,10 +37,13 @@ export function groupTable(names: readonly string[], groups: readonly RunGroup[]
       cell: ({ values }: RunGroup) => plain(values[at] ?? '-'),
     })),
     { title: 'RUNS', cell: ({ finished }) => String(finished) },
-    ...keys.map((key) => ({
-      title: plain(key),
-      cell: ({ metrics, finished }: RunGroup) => statisticsText(metrics[key], finished),
-    })),
+    ...keys.map((key) => {
+      const figure = figuresFor(groups.map(({ metrics }) => metrics[key]?.mean))
+      return {
+        title: plain(key),
+        cell: ({ metrics, finished }: RunGroup) => statisticsText(metrics[key], finished, figure),
+      }
+    }),
     ...(groups.some(notesOf) ? [{ title: 'NOTE', cell: notesOf }] : []),
   ]
   return table(columns, groups)

@@ -4,8 +4,13 @@ import { type MetricSummary, type Run, stateOfRun, xAxisTag } from '../../contra
 import { commandText } from '../../contract/workload/command-text.ts'
 import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
+import { roundingFor } from '../../contract/grammar/figures.ts'
 
-export const figure = (value: number | string) => String(Number(Number(value).toPrecision(6)))
+/** Formats a metric with enough digits to differ from the values `beside` it. */
+export const figuresFor = (beside: readonly (number | string | null | undefined)[]) => {
+  const round = roundingFor(beside, 6)
+  return (value: number | string) => round(Number(value))
+}
 const own = <T>(values: Record<string, T>, key: string) =>
   Object.hasOwn(values, key) ? values[key] : undefined
 
@@ -34,19 +39,25 @@ export function runTable(
     ...sorted,
     ...usual.filter((key) => !sorted.includes(key) && !sorted.map(keyOf).includes(key)),
   ]
-  const valueOf = ({ metrics, params, tags }: Run, column: string) => {
+  const columnOf = (column: string): Column<Run> => {
     const key = keyOf(column)
     const statistic = (['min', 'max'] as const).find((one) => column.startsWith(`${one}.`)) ?? 'last'
-    const metric = /^(params|tags)\./.test(column) ? undefined : own(metrics, key)
-    const param = /^(metrics|min|max|tags)\./.test(column) ? undefined : own(params, key)
-    return metric ? figure(metric[statistic]) : plain(param ?? own(tags, key) ?? '-').slice(0, 40)
+    const metricOf = ({ metrics }: Run) =>
+      /^(params|tags)\./.test(column) ? undefined : own(metrics, key)?.[statistic]
+    const figure = figuresFor(runs.map(metricOf))
+    const cell = (run: Run) => {
+      const metric = metricOf(run)
+      const param = /^(metrics|min|max|tags)\./.test(column) ? undefined : own(run.params, key)
+      return metric === undefined ? plain(param ?? own(run.tags, key) ?? '-').slice(0, 40) : figure(metric)
+    }
+    return { title: plain(column), cell }
   }
   const columns: Column<Run>[] = [
     { title: 'ID', cell: ({ id }) => id },
     { title: 'NAME', cell: ({ name }) => plain(name).slice(0, 40) },
     { title: 'PROJECT', cell: ({ project }) => project },
     { title: 'STATE', cell: ({ status }) => stateOfRun[status] },
-    ...shown.map((key) => ({ title: plain(key), cell: (run: Run) => valueOf(run, key) })),
+    ...shown.map(columnOf),
     ...(runs.some(isNewTraining)
       ? [{ title: 'NOTE', cell: (run: Run) => (isNewTraining(run) ? previousText(run) : '') }]
       : []),
@@ -65,9 +76,10 @@ const isNewTraining = ({ previous }: Run) => !!previous && previous.relation !==
 
 const metricColumns: Column<[string, MetricSummary]>[] = [
   { title: 'METRIC', cell: ([key]) => plain(key) },
-  { title: 'LAST', cell: ([, { last }]) => figure(last) },
-  { title: 'MIN', cell: ([, { min }]) => figure(min) },
-  { title: 'MAX', cell: ([, { max }]) => figure(max) },
+  ...(['last', 'min', 'max'] as const).map((statistic) => ({
+    title: statistic.toUpperCase(),
+    cell: ([, one]: [string, MetricSummary]) => figuresFor([one.last, one.min, one.max])(one[statistic]),
+  })),
   { title: 'STEP', cell: ([, { step }]) => String(step) },
   { title: 'POINTS', cell: ([, { count }]) => String(count) },
 ]

@@ -21,6 +21,10 @@ export const AuditRecord = z
     request: z.string().nullable().describe('Request ID, as shown in the agent log and in responses.'),
     action: z.string(),
     object: z.object({ kind: z.string(), id: z.string().nullable() }),
+    name: z
+      .string()
+      .optional()
+      .describe('The name of an object that has an ID. It is not part of the digest.'),
     decision: z.enum(decisions),
     code: z.string().nullable().describe('Error code, if the request was denied.'),
     message: z.string().nullable().describe('The English rendering of `text`. It is not part of the digest.'),
@@ -33,12 +37,12 @@ export const AuditRecord = z
     ),
     count: z.int().min(1).describe('Number of similar requests that this record stands for.'),
     previous: Sha256.describe('Digest of the previous record. All zeros for the first record.'),
-    sha256: Sha256.describe('Digest of all other fields except `message`.'),
+    sha256: Sha256.describe('Digest of all other fields except `message` and `name`.'),
   })
   .meta({ id: 'AuditRecord' })
 export type AuditRecord = z.infer<typeof AuditRecord>
 /** An audit record as it is stored and hashed. */
-export type StoredAuditRecord = Omit<AuditRecord, 'message'>
+export type StoredAuditRecord = Omit<AuditRecord, 'message' | 'name'>
 
 /** The `previous` digest of the first record. */
 export const auditOrigin = '0'.repeat(64)
@@ -89,8 +93,12 @@ export const AuditQuery = z.object({
   actor: line(200).optional().describe('Filter by actor, such as user:ana. A plain name means a user.'),
   action: line(100)
     .optional()
-    .describe('Filter by action, such as `experiment.delete`, or by a prefix such as `experiment.`.'),
-  object: line(300).optional().describe('Filter by object: KIND/ID, or KIND.'),
+    .describe(
+      'Filter by action, such as `experiment.delete`, by a prefix such as `experiment.`, or by a part such as `delete`.',
+    ),
+  object: line(300)
+    .optional()
+    .describe('Filter by object: KIND/ID, KIND/NAME, KIND, or a part of its name or ID.'),
   decision: z.enum(decisions).optional(),
   from: Time.optional(),
   to: Time.optional(),

@@ -68,11 +68,12 @@ export const Member = z
   .meta({ id: 'Member' })
 const ClusterSummary = z
   .object({
-    nodes: z.object({ ready: z.int(), total: z.int() }),
+    nodes: z.object({ ready: z.int().describe('Reachable, and not cordoned or drained.'), total: z.int() }),
     gpus: z.object({ used: z.int(), total: z.int() }),
     pending: z.int().describe('Number of queued jobs, sessions and replicas.'),
     fullest_disk: Disk.extend({ node: z.string(), has_store: z.boolean() }).nullable(),
     last_backup: Time.nullable().describe('End of the last full backup to a storage.'),
+    last_download: Time.nullish().describe('When a client last downloaded a backup.'),
     release: z.object({ version: z.string(), date: z.string().describe('YYYY-MM-DD.') }),
     risks: z
       .array(Reason)

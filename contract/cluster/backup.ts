@@ -30,7 +30,10 @@ export type FullBackup = z.output<typeof FullBackup>
 /** Full backups that the leader writes to a storage. */
 export const BackupJob = z
   .object({
-    id: z.enum(['scheduled', 'manual']),
+    id: z
+      .string()
+      .regex(/^(manual|scheduled(-\d{1,4})?)$/, 'expected manual, scheduled or scheduled-N')
+      .describe('`manual`, `scheduled`, or `scheduled-N` for further schedules.'),
     url: z.string(),
     retain: z.int(),
     cron: z.string().nullable(),

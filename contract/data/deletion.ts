@@ -77,9 +77,9 @@ export type PlannedObject = z.infer<typeof PlannedObject>
 export const Dependant = z.object({
   target: z.string().describe('The name of the object to delete.'),
   reason: z
-    .enum(['uses', 'pinned', 'active'])
+    .enum(['uses', 'pinned', 'active', 'lineage', 'rollback'])
     .describe(
-      'The dependant uses the target, or is the target or a part of it, and is pinned or still active.',
+      'The dependant uses the target, or is the target or a part of it, and is pinned or still active. `lineage`: it is a model version that came from the target. `rollback`: an earlier revision of this endpoint needs the target.',
     ),
   kind: z.string(),
   name: z.string().nullable().describe('Null if you cannot see the dependant.'),

@@ -17,7 +17,10 @@ export const models = templates({
       `Permanently deleted ${count} of the runs of ${owner}`,
     ({ owner, count }) => `永久删除了 ${owner} 的 ${count} 个运行`,
   ],
-  'audit.run_deleted': [({ id }: Args<'id'>) => `Deleted run ${id}`, ({ id }) => `删除了运行 ${id}`],
+  'audit.run_deleted': [
+    ({ id }: Args<'id'> & { name?: string }) => `Deleted run ${id}`,
+    ({ id }) => `删除了运行 ${id}`,
+  ],
   'audit.run_files_deleted': [
     ({ id, path }: Args<'id' | 'path'>) => `Deleted the files at ${id}/${path}`,
     ({ id, path }) => `删除了 ${id}/${path} 下的文件`,

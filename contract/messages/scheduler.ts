@@ -150,9 +150,9 @@ export const scheduler = templates({
   ],
   'fit.short': [
     ({ kind, requested, left, total }: Shortage & { kind: AmountKind }) =>
-      `${amount(kind, requested)} requested, ${amount(kind, left)} ${total ? 'allocatable' : 'free'}`,
+      `${amount(kind, requested)} requested, ${amount(kind, left)} ${total ? 'allocatable' : 'free'}${amount(kind, requested) === amount(kind, left) ? ` (${amount(kind, requested - left)} short)` : ''}`,
     ({ kind, requested, left, total }) =>
-      `申请 ${amountZh(kind, requested)}，${total ? '可分配' : '空闲'} ${amountZh(kind, left)}`,
+      `申请 ${amountZh(kind, requested)}，${total ? '可分配' : '空闲'} ${amountZh(kind, left)}${amount(kind, requested) === amount(kind, left) ? `（还差 ${amountZh(kind, requested - left)}）` : ''}`,
   ],
   'fit.gpus': [
     (a: Shortage & GpuKind & { notes: List }) =>

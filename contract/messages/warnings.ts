@@ -176,8 +176,8 @@ export const warnings = templates({
   ],
   'warning.manual_backup': [
     ({ error }: Args<'error'>) =>
-      `A manual backup failed. ${ended(error)} Fix the cause, and start it again.`,
-    ({ error }) => `手动备份失败。${endedZh(error)}请排除原因后重新备份。`,
+      `A manual backup failed. ${ended(error)} Fix the cause and start it again, or remove it from the list of backups.`,
+    ({ error }) => `手动备份失败。${endedZh(error)}请排除原因后重新备份，或将其从备份列表中移除。`,
   ],
   'warning.backup_overdue': [
     ({ due }: Args<'due'>) =>

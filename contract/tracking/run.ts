@@ -192,6 +192,10 @@ export const GroupBy = z
   .max(30)
   .describe('Parameters, or `tags.KEY`, `run_name`, `user_id` or `command`.')
 
+/** Returns the filter that finds exactly these runs. */
+export const idFilter = (runs: readonly { id: string }[]): string =>
+  `attributes.run_id IN (${runs.map(({ id }) => `'${id}'`).join()})`
+
 export const RunExport = RunSearch.omit({ page_size: true, page_token: true })
   .extend({
     max_runs: z.int().min(1).optional().describe('Export only the first runs. Default: all.'),

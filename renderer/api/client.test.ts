@@ -89,3 +89,13 @@ describe("the console's API client", () => {
     expect(problemText(problem)).toBe('holders: there is no team visoin')
   })
 })
+
+test("keeps the hint of a field's error, and names a page instead of a command", () => {
+  const errors = [{ pointer: '/team', message: 'not found' }]
+  const error = new ProblemError('invalid_spec', undefined, {
+    errors,
+    hint: 'Run `submarine team list` to see all teams.',
+  })
+  expect(problemText(error)).toBe('team: not found. Open the page “Teams” to see all teams.')
+  expect(problemText(new ProblemError('invalid_spec', undefined, { errors }), [])).toBe('')
+})

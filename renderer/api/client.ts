@@ -1,5 +1,5 @@
 import { type CallInput, type Client, createClient, type Send } from '../../contract/api/client.ts'
-import { ProblemError } from '../../contract/api/problem.ts'
+import { ProblemError, problems } from '../../contract/api/problem.ts'
 import type { FieldError } from '../../contract/api/problem-schema.ts'
 import type { Route } from '../../contract/api/route.ts'
 import { type RouteId, routes } from '../../contract/api/routes.ts'
@@ -84,6 +84,8 @@ export const problemFrom = (error: unknown): ProblemError =>
         hint: t.unexpectedHint,
       })
 
+const hasOwnHint = (error: unknown) => error instanceof ProblemError && error.hint !== problems[error.code][2]
+
 /**
  * Formats an error for display in a form. Field errors (all of them, or only `some`) are prefixed with the
  * field name.
@@ -95,7 +97,10 @@ export function problemText(error: unknown, some?: readonly FieldError[]): strin
     // Errors for the sharing field `with` already name the user or team.
     return field === undefined || field === 'with' ? fault : `${field}: ${fault}`
   })
-  if (faults.length) return faults.join('; ')
+  if (errors.length)
+    return [faults.join('; '), hasOwnHint(error) && hint]
+      .filter(Boolean)
+      .join(language === 'zh' ? '。' : '. ')
   return [hint ? message.replace(/[.。]$/, '') : message, hint]
     .filter(Boolean)
     .join(language === 'zh' ? '。' : '. ')

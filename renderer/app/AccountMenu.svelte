@@ -15,7 +15,7 @@
   import { href } from './routes.ts'
   import { sections } from './sections.ts'
 
-  const { login, preferences } = getConsole()
+  const { login, notices, preferences } = getConsole()
   const icons = { system: Monitor, light: Sun, dark: Moon, contrast: Contrast }
   const themes = choices.theme.map((key) => ({ key, title: looks[key], icon: icons[key] }))
 </script>
@@ -34,7 +34,12 @@
     />
     <LanguageChoice />
   </div>
-  <Button kind="quiet" onclick={() => void login.logOut()}>{words.logOut}</Button>
+  <Button
+    kind="quiet"
+    onclick={() => void login.logOut().catch((error: unknown) => notices.bad(words.notLoggedOut, error))}
+  >
+    {words.logOut}
+  </Button>
 </Menu>
 
 <style>

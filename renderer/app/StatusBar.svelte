@@ -12,7 +12,7 @@
   import { nodeState } from '../../contract/cluster/node-state.ts'
 
   const { batches, cluster, login, uploads } = getConsole()
-  const ready = $derived(cluster.nodes.filter((node) => nodeState(node) === 'ready').length)
+  const ready = $derived(cluster.nodes.filter((node) => nodeState(node) === 'ready' && !node.cordon).length)
   const withheld = $derived(
     cluster.nodes.flatMap((node) => node.inventory?.gpus.filter((gpu) => gpuFault(node, gpu)) ?? []).length,
   )

@@ -8,8 +8,12 @@
   import { Reading } from '../ui/read.svelte.ts'
   import MountList from './MountList.svelte'
   import { localTime } from '../ui/format.ts'
+  import SecretsField from './secret/SecretsField.svelte'
 
-  type Values = Record<'datasets' | 'volumes' | 'mounts' | 'models' | 'inputs' | 'storages', string>
+  type Values = Record<
+    'datasets' | 'volumes' | 'mounts' | 'models' | 'inputs' | 'storages' | 'secrets',
+    string
+  >
 
   /** Picks the data of an experiment or a session. Each value has one entry per line. */
   let { form = $bindable(), errors = {} }: { form: Values; errors?: Partial<Values> } = $props()
@@ -18,13 +22,19 @@
     owner === login.user ? name : id
   const lastName = (ref: string) => ref.replace(/^.*\//, '')
 
+  const recentVersions = (last: number) =>
+    Array.from({ length: last > 1 ? Math.min(last, 5) : 0 }, (_, back) => last - back)
+
   function read<T>(list: Parameters<typeof allItems<T>>[0], sourceOf: (item: T) => string | string[]) {
     const reading = new Reading(async () => (await allItems(list)).flatMap(sourceOf))
     void reading.refresh()
     return reading
   }
   const known = {
-    datasets: read((query) => api.call('datasets.list', { query }), refOf),
+    datasets: read(
+      (query) => api.call('datasets.list', { query }),
+      (one) => [refOf(one), ...recentVersions(one.version).map((version) => `${refOf(one)}@${version}`)],
+    ),
     volumes: read(
       (query) => api.call('volumes.list', { query }),
       (one) => (one.team_writable ? one.id : one.owner === login.user ? one.name : []),
@@ -98,3 +108,4 @@
   hint={t.storagesHint}
   bind:value={form.storages}
 />
+<SecretsField error={errors.secrets} bind:value={form.secrets} />

@@ -29,13 +29,16 @@
   import type { Column } from '../ui/table.ts'
   import Time from '../ui/Time.svelte'
   import { kindTitles } from './index.ts'
+  import Missing from '../ui/Missing.svelte'
 
   type Resource = ResourceOf<K> & ResourceMetadata
   interface Props {
     kind: K
     icon: Component<{ size?: number; strokeWidth?: number }>
     /** `deleteEffect` describes the effects that a deletion plan does not list. */
-    texts: Readonly<Record<'create' | 'empty' | 'hint', string> & { deleteEffect?: string }>
+    texts: Readonly<
+      Record<'create' | 'empty' | 'hint', string> & { deleteEffect?: string; shareEffect?: string }
+    >
     /** Columns besides those that every kind has. */
     columns: readonly Column<ResourceOf<K>>[]
     /** The dialog that edits a resource, or creates one if it is given none. */
@@ -155,7 +158,10 @@
   {#key resource.id}{@render detail?.(resource, own, refresh)}{/key}
 {:else if shown?.problem}
   <PageHead title={shownId ?? ''} parent={{ title, href: location.pathname }} />
-  <ProblemView problem={shown.problem} />
+  {#if shown.problem.code === 'not_found'}<Missing {kind} id={shownId ?? ''}>
+      <ProblemView problem={shown.problem} />
+    </Missing>
+  {:else}<ProblemView problem={shown.problem} />{/if}
 {:else if shown}<Loading />
 {:else}
   <PageHead {title}>
@@ -186,6 +192,7 @@
       name={resource.id}
       handover={{ kind, ref: resource.id }}
       sharing={resource.sharing}
+      effect={texts.shareEffect}
       team={resource.team}
       levels={definition.shareLevels}
       visible={definition.shareLevels[0] === 'read' || resource.team !== null}

@@ -10,6 +10,7 @@ export const t = texts({
   fullestDisk: ['Fullest disk', '最满的磁盘'],
   freeOn: [(free: string, node: string) => `${free} free on ${node}`, (free, node) => `${node} 剩余 ${free}`],
   lastBackup: ['Last backup', '上次备份'],
+  onlyDownloaded: ['Downloaded. None on a storage.', '已下载，存储中没有备份。'],
   never: ['Never', '从未'],
   daysAgo: [
     (days: number) => (days ? `${count(days, 'day')} ago` : 'Today'),

@@ -33,6 +33,13 @@ export const t = texts({
   ],
   backUpToStorage: ['Back up to a storage', '备份到存储'],
   scheduled: [(cron: string) => `Scheduled (${cron})`, (cron) => `定时（${cron}）`],
+  backUpNow: ['Back up now', '立即备份'],
+  started: ['Backup started', '备份已开始'],
+  notStarted: ['Could not start the backup', '无法开始备份'],
+  replacesSchedule: [
+    (old: string) => `This replaces the destination’s schedule: ${old}.`,
+    (old) => `这将替换该目标位置现有的计划：${old}。`,
+  ],
   manual: ['Manual', '手动'],
   lastSuccess: ['Last success:', '上次成功：'],
   nextBackup: ['Next backup:', '下次备份：'],

@@ -23,6 +23,10 @@ export const t = texts({
   newVersionOf: [(id: string) => `New version of ${id}`, (id) => `新建 ${id} 的版本`],
   source: ['Source', '来源'],
   upload: ['Upload', '上传'],
+  replacesAll: [
+    'A new version has only the data that you choose here. To add files, choose the earlier ones too.',
+    '新版本只包含此处选择的数据。如需添加文件，请同时选择原有文件。',
+  ],
   chooseFiles: ['Choose the files to upload.', '请选择要上传的文件。'],
   path: ['Host path', '宿主机路径'],
   pathHint: ['A path on the nodes that you are allowed to mount.', '节点上允许您挂载的路径。'],

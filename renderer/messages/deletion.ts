@@ -16,6 +16,8 @@ export const t = texts({
   reason: ['Reason', '原因'],
   private: ['(private)', '（私有）'],
   uses: [(target: string) => `Uses ${target}`, (target) => `正在使用 ${target}`],
+  lineage: [(target: string) => `Names ${target} in its lineage`, (target) => `其来源中引用了 ${target}`],
+  rollback: [(target: string) => `Needs ${target} for a rollback`, (target) => `回滚时需要 ${target}`],
   pinned: ['Pinned', '已固定'],
   active: ['Still active', '仍在运行'],
   fallback: [(id: string) => `Will use the older experiment ${id}`, (id) => `将改用较早的实验 ${id}`],

@@ -17,6 +17,16 @@ export const t = texts({
   format: ['Format', '格式'],
   stage: ['Stage', '阶段'],
   aliases: ['Aliases', '别名'],
+  aliasMoves: [
+    (what: string, alias: string, version: number) =>
+      `${what} follows ${alias}, and will use version ${version}.`,
+    (what, alias, version) => `${what} 跟随别名 ${alias}，将改用版本 ${version}。`,
+  ],
+  aliasEnds: [
+    (what: string, alias: string) => `${what} uses ${alias}, which will no longer exist.`,
+    (what, alias) => `${what} 正在使用别名 ${alias}，该别名将不再存在。`,
+  ],
+  updateTo: [(version: number) => `Update to v${version}`, (version) => `更新到 v${version}`],
   aliasesHint: [
     'Separate aliases with commas. Endpoints that follow an alias switch to this version.',
     '多个别名用逗号分隔。跟随某个别名的服务端点会切换到此版本。',

@@ -101,6 +101,11 @@ export const t = texts({
     (path) => `无法读取 ${path}。选择目录后该文件已被修改。`,
   ],
   fileChangedHint: ['Choose the directory again.', '请重新选择目录。'],
+  notInDraft: ['A draft cannot store the directory.', '草稿无法保存目录。'],
+  chooseAgain: [
+    'Choose the directory again, or remove it to run without code.',
+    '请重新选择目录，或将其移除以在没有代码的情况下运行。',
+  ],
   uploadedBefore: ['Previous upload:', '之前已上传：'],
   none: ['none', '无'],
   noCode: ['Remove code', '移除代码'],
@@ -227,7 +232,7 @@ export const typeHints = texts({
 export const templateNames = texts({
   training: ['Single-GPU training', '单 GPU 训练'],
   distributed: ['Multi-GPU training', '多 GPU 训练'],
-  sweep: ['Parameter sweep', '参数扫描'],
+  sweep: ['Several seeds', '多个随机种子'],
 })
 export const templateHints = texts({
   training: ['Run your script on one GPU.', '在一个 GPU 上运行您的脚本。'],

@@ -1,7 +1,7 @@
 import { type ProblemCode, ProblemError, problems } from '../../contract/api/problem.ts'
 import { fieldErrorText } from '../../contract/messages/validation.ts'
 import { t } from './api.ts'
-import { language } from './language.ts'
+import { language, texts } from './language.ts'
 
 /** The Chinese title and default hint of each problem. The English ones come from the agent. */
 const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: string]>> = {
@@ -54,11 +54,32 @@ const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: strin
   node_unreachable: ['节点不可达', '请在节点恢复后重试。'],
 }
 
+/** The page that shows what `submarine … list` prints. */
+const listPages: Readonly<Record<string, string>> = texts({
+  endpoint: ['Endpoints', '服务端点'],
+  experiment: ['Experiments', '实验'],
+  image: ['Images', '镜像'],
+  model: ['Models', '模型'],
+  node: ['Nodes', '节点'],
+  project: ['Results', '结果'],
+  team: ['Teams', '团队'],
+  trash: ['Trash', '回收站'],
+  user: ['Users', '用户'],
+  volume: ['Volumes', '存储卷'],
+})
+
+/** The agent's hints are in English. */
+const withPageNames = (hint: string) =>
+  hint.replaceAll(/(?:Run|See) `submarine (\w+) list`(?! on | and )/g, (all, group: string) =>
+    listPages[group] ? `Open the page “${listPages[group]}”` : all,
+  )
+
 const isChinese = (text: string) => /\p{Script=Han}/u.test(text)
 
 /** Returns the problem in the console's language. The agent's English detail follows the translated title. */
 export function translated(problem: ProblemError): ProblemError {
-  const { code, message, hint, errors, cause } = problem
+  const { code, message, errors, cause } = problem
+  const hint = withPageNames(problem.hint)
   // The agent explains this problem in Raft terms, for API clients. The banner gives admins those details.
   const missing = code === 'no_leader' && /because (.+) (?:is|are) unreachable/.exec(message)?.[1]
   if (missing)
@@ -71,7 +92,8 @@ export function translated(problem: ProblemError): ProblemError {
   // The desktop app can be newer than the cluster.
   if (code === 'not_found' && /^Route [A-Z]+ \//.test(message))
     return new ProblemError(code, t.oldAgent, { hint: t.oldAgentHint, cause })
-  if (language !== 'zh' || isChinese(message)) return problem
+  if (language !== 'zh' || isChinese(message))
+    return hint === problem.hint ? problem : new ProblemError(code, message, { hint, errors, cause })
   const [title, usualHint] = chinese[code]
   const [, englishTitle, englishHint] = problems[code]
   return new ProblemError(code, message === englishTitle ? title : `${title}：${message}`, {

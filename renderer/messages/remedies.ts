@@ -24,6 +24,7 @@ export const fieldNames = texts({
   'gpu-memory': ['GPU memory', '显存'],
   'as-of': ['Package date', '软件包日期'],
   runtime: ['Runtime', '运行时'],
+  script: ['Script', '脚本'],
   task: ['Task', '任务类型'],
   team: ['Team', '团队'],
   'base-model': ['Base model', '基础模型'],

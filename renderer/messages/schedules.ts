@@ -10,6 +10,7 @@ export const t = texts({
   timeZone: ['Time zone', '时区'],
   overlap: ['Overlap policy', '重叠策略'],
   experiment: ['Experiment (YAML)', '实验（YAML）'],
+  fromTemplate: ['Start from a template', '从模板开始'],
   experimentHint: [
     'A spec, a pipeline, a sweep or a template call. Only the owner can change it.',
     '实验配置、流水线、超参数搜索或模板调用。仅所有者可以更改。',

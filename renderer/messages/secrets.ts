@@ -28,6 +28,14 @@ export const t = texts({
   knownHosts: ['SSH host keys', 'SSH 主机密钥'],
   knownHostsHint: ['The output of `ssh-keyscan HOST`.', '`ssh-keyscan HOST` 的输出。'],
   value: ['Value', '值'],
+  pasted: [
+    (lines: number) => `Pasted ${lines} lines. Typing replaces them.`,
+    (lines) => `已粘贴 ${lines} 行。继续输入将替换这些内容。`,
+  ],
+  useHint: [
+    'A secret is a file in /run/secrets. To get a variable instead, enter its name, such as HF_TOKEN.',
+    '机密是 /run/secrets 中的文件。如需环境变量，请输入变量名，例如 HF_TOKEN。',
+  ],
   valueHint: ['The value is encrypted and is never shown again.', '该值会加密保存，且不会再次显示。'],
   orFile: ['Or upload a file', '或上传文件'],
   tooLarge: [(size: number) => `The file is larger than ${size} KiB.`, (size) => `文件超过 ${size} KiB。`],

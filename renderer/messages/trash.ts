@@ -5,6 +5,11 @@ export const t = texts({
     'Deleted work can be restored until it expires. It counts against the storage quota until then.',
     '已删除的内容在过期之前可以恢复，在此期间仍计入存储配额。',
   ],
+  wasDeleted: [
+    (name: string) => `${name} was deleted, and is in the trash.`,
+    (name) => `${name} 已被删除，现位于回收站。`,
+  ],
+  open: ['Open the trash', '打开回收站'],
   isEmpty: ['The trash is empty', '回收站是空的'],
   all: ['All', '全部'],
   deleted: ['Deleted', '删除时间'],

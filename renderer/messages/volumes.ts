@@ -12,6 +12,10 @@ export const t = texts({
     'Only the space that is used counts against your storage quota.',
     '只有已用空间计入您的存储配额。',
   ],
+  shareEffect: [
+    'A share lets others browse and download the files. Only a volume that was created with a team can be mounted by others.',
+    '共享后，他人可以浏览和下载文件。只有创建时指定了团队的存储卷才能由他人挂载。',
+  ],
   teamHint: [
     'All members of this team can mount the volume, and change or delete any file in it.',
     '该团队的所有成员都可以挂载此存储卷，并修改或删除其中的任何文件。',

@@ -32,6 +32,12 @@ export const words = texts({
   warning: ['Warning', '警告'],
   remove: ['Remove', '移除'],
   save: ['Save', '保存'],
+  notLoggedOut: ['You are still logged in', '您仍处于登录状态'],
+  replaces: [
+    (name: string) => `${name} already exists. Saving replaces its settings.`,
+    (name) => `${name} 已存在，保存将替换其设置。`,
+  ],
+  exists: [(name: string) => `${name} already exists.`, (name) => `${name} 已存在。`],
   logOut: ['Log out', '退出登录'],
   size: ['Size', '大小'],
   state: ['State', '状态'],

@@ -117,9 +117,12 @@ export class Login {
     this.#status = 'logged-in'
   }
 
+  /** Rejects if the agent has not ended the login, because a reload would then log in again. */
   async logOut(): Promise<void> {
     const provider = await this.#providerWithPages()
-    await this.#api.call('login.delete', {}).catch(() => undefined)
+    await this.#api.call('login.delete', {}).catch((error: unknown) => {
+      if (problemFrom(error).code !== 'unauthenticated') throw error
+    })
     this.ended()
     forgetDrafts()
     // In a browser, also log out of the provider. Otherwise, anyone at this computer could log in again with one click.

@@ -2,6 +2,7 @@ import type { ServerEvent } from '../../contract/api/client.ts'
 import type { WatchEvent } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { backOff, type Sleep } from '../api/retry.ts'
+import { inTurns } from '../api/connection-sharing.ts'
 
 /** The state of the watch stream. `lost` means that the agent is not responding and the console is retrying. */
 export type Connection = 'connecting' | 'live' | 'lost'
@@ -36,7 +37,7 @@ export async function watchCluster(ports: WatchPorts, signal: AbortSignal): Prom
         ports.connection('live')
       }
       timer = setTimeout(stop, silenceLimit)
-      for await (const { id, data } of ports.open(after, attempt.signal)) {
+      for await (const { id, data } of inTurns((turn) => ports.open(after!, turn), attempt.signal)) {
         if (signal.aborted) return
         clearTimeout(timer)
         timer = setTimeout(stop, silenceLimit)

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { t } from '../messages/ui.ts'
   import { type Curve, valueAt } from './chart-data.ts'
-  import { figure } from './format.ts'
+  import { figuresFor } from './format.ts'
   import Swatch from './Swatch.svelte'
 
   interface Props {
@@ -17,6 +17,7 @@
   }
   const { curves, cursor, position, crowded, focused, alwaysNamed }: Props = $props()
   const named = $derived(curves.filter(({ style }) => !style))
+  const figure = $derived(figuresFor(crowded ? [] : named.map((curve) => valueAt(curve, cursor))))
 </script>
 
 <span class={['legend', 'number', { crowded }]}>

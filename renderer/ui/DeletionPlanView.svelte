@@ -52,7 +52,7 @@
 {/snippet}
 {#snippet effect({ action }: PlannedObject)}<Badge tone={tones[action]}>{effects[action]}</Badge>{/snippet}
 {#snippet reason(row: Dependant)}
-  {row.reason === 'uses' ? t.uses(row.target) : t[row.reason]}
+  {row.reason === 'pinned' || row.reason === 'active' ? t[row.reason] : t[row.reason](row.target)}
   {#if row.fallback}<small>{t.fallback(row.fallback)}</small>{/if}
   {#if row.blocks}<Badge tone="warn">{t.blocks}</Badge>{/if}
 {/snippet}

@@ -59,13 +59,13 @@
     busy = false
   }
 
-  /** Shows each field error at its field, and returns the text of the remaining errors. */
-  async function tell(error: unknown): Promise<string | undefined> {
+  /** Shows each field error at its field, and returns the text of the remaining errors, with the hint. */
+  async function tell(error: unknown): Promise<string> {
     const { errors = [] } = problemFrom(error)
     const rest = refused.set(errors)
     await tick()
     form.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus()
-    return errors.length && !rest.length ? undefined : problemText(error, rest)
+    return problemText(error, rest)
   }
 </script>
 

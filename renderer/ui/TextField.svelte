@@ -22,6 +22,8 @@
     rows?: number
     /** Values that the user can pick, besides typing another. */
     suggestions?: readonly string[]
+    onpaste?: (event: ClipboardEvent) => void
+    oninput?: () => void
     onkeydown?: (event: KeyboardEvent) => void
     options?: readonly (readonly [string, string])[]
   }

@@ -37,9 +37,9 @@ describe('number and time formatting', () => {
   test('formats metrics with four significant digits, or in scientific notation', () => {
     expect([0.123456, 1234.567, 0.00001234, 12_345_678, -2, 'NaN'].map(figure)).toEqual([
       '0.1235',
-      '1235',
-      '1.23e-5',
-      '1.23e+7',
+      '1234.6',
+      '1.234e-5',
+      '12345678',
       '-2',
       'NaN',
     ])

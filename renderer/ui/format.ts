@@ -1,6 +1,7 @@
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { formatDuration, formatLimit } from '../../contract/grammar/duration.ts'
 import { language, locale, texts } from '../messages/language.ts'
+import { roundingFor } from '../../contract/grammar/figures.ts'
 
 /** The placeholder for an unknown value. Zero would be misleading. */
 export const unknown = '–'
@@ -21,15 +22,16 @@ export const count = (value: number, one: string, many = `${one}s`): string =>
 export const share = (part: Maybe, whole: Maybe): number | null =>
   part == null || !whole ? null : Math.min(1, Math.max(0, part / whole))
 
-/** A metric's value with four significant digits: 0.03912 → 0.03912, 1234.567 → 1235, 1e-7 as it is. */
-export function figure(value: number | string | null | undefined): string {
-  if (value == null) return unknown
-  if (typeof value === 'string') return value
-  if (!Number.isFinite(value)) return String(value)
-  const size = Math.abs(value)
-  if (size !== 0 && (size < 1e-4 || size >= 1e6)) return value.toExponential(2)
-  return String(Number(value.toPrecision(4)))
+type Figure = number | string | null | undefined
+
+/** Returns a function that formats a metric with at least four digits, and enough to differ from the values `beside` it. */
+export function figuresFor(beside: Iterable<Figure>): (value: Figure) => string {
+  const round = roundingFor(beside, 4)
+  return (value) => (typeof value === 'number' ? round(value) : (value ?? unknown))
 }
+
+/** Formats a metric that stands alone. */
+export const figure = figuresFor([])
 
 /** Formats the time from `from` to `to`, or to `now` (ms since the epoch) if `to` is null. */
 export function duration(from: string | null, to: string | null, now: number): string {

@@ -14,6 +14,7 @@ import { authorize } from '../access/authorize.ts'
 import { type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from '../paging.ts'
 import { noteOf, type DeniedRequest, Denials } from '../access/denials.ts'
+import { matches, objectName } from '../../store/metadata/audit-read.ts'
 
 export type AuditService = ReturnType<typeof createAudit>
 
@@ -44,6 +45,16 @@ export function createAudit({ cluster, anonymousDenials, recordAudit, now = Date
     const note = { ...who, action, object, decision: 'allowed' as const, code: null, text, count: 1 }
     await (recordAudit?.(note) ?? cluster.propose({ type: 'audit.note', notes: [note] }, self))
   }
+  const names = ({ kind, id }: AuditRecord['object']) =>
+    (kind === 'node' ? cluster.state().nodes : cluster.state().workloads).get(id ?? '')?.name
+  function view(record: StoredAuditRecord): AuditRecord {
+    const name = objectName(record, names)
+    return { ...record, ...(name && { name }), message: record.text && render(record.text) }
+  }
+  async function* exported(after: number, query: AuditQuery): AsyncGenerator<AuditRecord> {
+    for await (const record of cluster.auditAfter(after))
+      if (matches(record, { ...query, names })) yield view(record)
+  }
   return {
     async list(
       actor: Actor,
@@ -54,12 +65,15 @@ export function createAudit({ cluster, anonymousDenials, recordAudit, now = Date
       const position = readToken(Position, page_token)
       const version = position?.version ?? cluster.status().applied
       const from = position ? { before: position.before } : {}
-      const { items, next } = await cluster.audit({ ...query, ...from, limit: page_size })
+      const { items, next } = await cluster.audit({ ...query, ...from, limit: page_size, names })
       const next_page_token = next === null ? null : writeToken({ version, before: next })
-      return { items: items.map(recordView), next_page_token, resource_version: version }
+      return { items: items.map(view), next_page_token, resource_version: version }
     },
     /** Returns the records after a sequence number, oldest first. */
-    async export(actor: Actor, after: number): Promise<AsyncIterable<AuditRecord>> {
+    async export(
+      actor: Actor,
+      { after, ...query }: AuditQuery & { after: number },
+    ): Promise<AsyncIterable<AuditRecord>> {
       authorize(actor, 'audit:read')
       await awaitConsistency(cluster, 'strong')
       const object = { kind: 'audit', id: null }
@@ -68,7 +82,7 @@ export function createAudit({ cluster, anonymousDenials, recordAudit, now = Date
         object,
         text: message('audit.exported', { from: after + 1 }),
       })
-      return recordViews(cluster.auditAfter(after))
+      return exported(after, query)
     },
     note,
     /** Records a denied request. */
@@ -82,13 +96,4 @@ export function createAudit({ cluster, anonymousDenials, recordAudit, now = Date
     },
     close: () => refusals.close(),
   }
-}
-
-const recordView = (record: StoredAuditRecord): AuditRecord => ({
-  ...record,
-  message: record.text && render(record.text),
-})
-
-async function* recordViews(records: AsyncIterable<StoredAuditRecord>): AsyncGenerator<AuditRecord> {
-  for await (const record of records) yield recordView(record)
 }

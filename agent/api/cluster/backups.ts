@@ -11,6 +11,9 @@ import { bearerTokenOf } from '../access/actors.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../context.ts'
 import { targetOf } from '../data/storage-target.ts'
+import type { CommandOf } from '../../state/commands.ts'
+import { supportsLevel } from '../../state/nodes/upgrade.ts'
+import type { State } from '../../state/state.ts'
 
 const progressEveryMs = 5000
 
@@ -18,6 +21,15 @@ const viewOf = ({ target, sealed: _, resource_version: __, ...job }: BackupRow):
   ...job,
   url: target.url,
 })
+
+/** Each destination has one schedule. */
+function scheduleIdFor({ backups }: State, url: string): string {
+  const bare = (text: string) => text.replace(/\/$/, '')
+  const same = backups.find(({ cron, target }) => !!cron && bare(target.url) === bare(url))
+  let id = 'scheduled'
+  for (let number = 2; backups.has(id); number++) id = `scheduled-${number}`
+  return same?.id ?? id
+}
 
 /** Manages full backups to a storage, which the leader writes. */
 export class BackupService {
@@ -43,12 +55,37 @@ export class BackupService {
     const target = targetOf(cluster.state(), actor, url, storage)
     const remote = await outputStorage.client(target, bearerTokenOf(actor))
     await Repository.create({ ...target, remote }, passphrase)
-    const id = cron ? 'scheduled' : 'manual'
     const sealed = await seal(passphrase, backupContext)
-    await cluster.propose({ type: 'backup.start', id, target, sealed, retain, cron, time_zone }, actor)
-    const row = cluster.state().backups.get(id)
+    const id = cron ? scheduleIdFor(cluster.state(), target.url) : 'manual'
+    return this.#start(actor, { id, target, sealed, retain, cron, time_zone })
+  }
+
+  /** Makes a schedule due, unless it is already. */
+  async run(actor: Actor, id: string): Promise<BackupJob> {
+    authorize(actor, 'cluster:admin')
+    await this.#deps.cluster.barrier()
+    const row = this.#deps.cluster.state().backups.get(id)
+    if (!row?.cron) throw new ProblemError('not_found', `Backup schedule ${id} not found.`)
+    const { target, sealed, retain, cron, time_zone, next_run } = row
+    if (Date.parse(next_run ?? '') <= Date.now()) return viewOf(row)
+    return this.#start(actor, { id, target, sealed, retain, cron, time_zone })
+  }
+
+  async #start(actor: Actor, job: Omit<CommandOf<'backup.start'>, 'type'>): Promise<BackupJob> {
+    const { cluster } = this.#deps
+    await cluster.propose({ type: 'backup.start', ...job }, actor)
+    const row = cluster.state().backups.get(job.id)
     if (!row) throw new ProblemError('conflict', 'The backup was cancelled.')
     return viewOf(row)
+  }
+
+  /** Passes on a backup that a client downloads, and records it once it is complete. */
+  async *recorded(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const { cluster } = this.#deps
+    yield* bytes
+    // The backup is good even if this fails.
+    if (supportsLevel(cluster.state(), 5))
+      await cluster.propose({ type: 'backup.downloaded' }, { kind: 'system' }).catch(() => undefined)
   }
 
   async cancel(actor: Actor, id: BackupJob['id']): Promise<void> {
@@ -61,7 +98,7 @@ export class BackupService {
     return this.#deps.backups.file(file)
   }
 
-  /** Both jobs share one ID, so that only one backup runs at a time. */
+  /** All jobs share one ID, so that only one backup runs at a time. */
   readonly controller: Controller = {
     name: 'backup',
     all: () => ['next'],

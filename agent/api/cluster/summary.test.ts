@@ -61,3 +61,10 @@ test('has the date of the release from the changelog', async () => {
   const changelog = readFileSync(new URL('../../../CHANGELOG.md', import.meta.url), 'utf8')
   expect(changelog).toContain(`## [${agentVersion}] - ${(await summary()).release.date}`)
 })
+
+test('does not count a drained node as ready', async () => {
+  for (const node of world.log.state.nodes.keys())
+    world.log.liveness.set(node, { liveness: 'ready', silent_ms: 0, usage: null })
+  await services.nodes.drain(admin, 'node-3', { reason: '', deadline_seconds: 60, power_off: false })
+  expect((await summary()).nodes).toEqual({ ready: 2, total: 3 })
+})

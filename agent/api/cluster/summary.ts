@@ -23,7 +23,12 @@ export function summaryOf(cluster: Cluster, version: string, now: number): Clust
     )
     .sort((a, b) => percentUsed(b) - percentUsed(a))
   const ends = [...state.backups.values()].flatMap(({ last_success }) => last_success?.at ?? [])
-  const last_backup = ends.sort().at(-1) ?? null
+  const { last_backup: removed, last_download = null } = state.cluster.first() ?? {}
+  const last_backup =
+    ends
+      .concat(removed ?? [])
+      .sort()
+      .at(-1) ?? null
   const held = nodes.flatMap(({ row }) => occupantsOf(state, row.id).flatMap(({ gpus }) => gpus))
   const risks = [
     ...backupRisk(state, last_backup, now),
@@ -41,7 +46,10 @@ export function summaryOf(cluster: Cluster, version: string, now: number): Clust
   ]
   const accepted = settingOf(state, 'accepted-warnings')
   return {
-    nodes: { ready: nodes.filter(({ liveness }) => liveness === 'ready').length, total: nodes.length },
+    nodes: {
+      ready: nodes.filter(({ liveness, row }) => liveness === 'ready' && !row.cordon).length,
+      total: nodes.length,
+    },
     gpus: {
       used: new Set(held).size,
       total: nodes.reduce((sum, { row }) => sum + (row.allocatable?.gpu ?? 0), 0),
@@ -51,6 +59,7 @@ export function summaryOf(cluster: Cluster, version: string, now: number): Clust
     ),
     fullest_disk: disks[0] ?? null,
     last_backup,
+    last_download,
     release: { version, date: releaseDate },
     risks: risks.filter(({ code }) => !accepted.includes(code)).map((risk) => reasonView(risk)),
   }

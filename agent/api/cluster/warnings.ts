@@ -35,11 +35,10 @@ export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
   ]
 }
 
-/** A failed manual backup is left out, because nothing would clear its warning. */
 const aboutDisksAndBackups = (state: State): Message[] =>
   [
     ...openWarnings(state).filter(({ kind }) => kind === 'disk_filling'),
-    ...checkBackups(state, Date.now()).filter(({ id }) => id === 'scheduled'),
+    ...checkBackups(state, Date.now()),
   ].map(({ text }) => text)
 
 /** Warns of the stalled jobs that the actor may read. */

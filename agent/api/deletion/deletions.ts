@@ -21,6 +21,7 @@ import {
   type PlannedDeletion,
   type ReleasedData,
 } from './plan.ts'
+import { lineageDependants } from './lineage.ts'
 
 export type DeletionPlanners = Readonly<Record<DeletionKind, DeletionPlanner>>
 
@@ -80,7 +81,11 @@ export class DeletionService {
       // Ignoring these would delete the whole object instead of some of its files.
       if (target.kind !== 'outputs' && (target.paths ?? target.task ?? target.keep_best) !== undefined)
         throw invalidField(`/targets/${at}/kind`, 'expected outputs, because paths, task or keep_best is set')
-      const plan = await this.#planners[target.kind](actor, target, { force, permanent })
+      const own = await this.#planners[target.kind](actor, target, { force, permanent })
+      const plan = {
+        ...own,
+        dependants: [...own.dependants, ...(await lineageDependants(this.#deps, actor, own.objects))],
+      }
       // A name and an ID can mean the same object.
       const digest = digestOf([plan])
       if (!plans.has(digest) && plan.tasks?.some((task) => tasks.has(task)))

@@ -1,7 +1,7 @@
 import type { Dependant } from '../../../contract/data/deletion.ts'
 import { type AccessTarget, type Actor, levelOf, permits } from '../../../contract/index.ts'
 import type { Dependants } from '../../state/deletion/dependants.ts'
-import { endpointOf } from '../../state/resources/endpoints.ts'
+import { endpointOf, endpointsRecalling } from '../../state/resources/endpoints.ts'
 import { resourceTarget } from '../../state/core/references.ts'
 import type { ResourceRow, State, WorkloadRow } from '../../state/state.ts'
 import { mayRead } from '../access/authorize.ts'
@@ -38,6 +38,22 @@ export function dependantViews(
     blocks: blocks(row),
   }))
 }
+
+/** Returns the endpoints that could no longer roll back without a model, or one of its versions. */
+export const rollbackViews = (
+  actor: Actor,
+  state: State,
+  row: ResourceRow,
+  target: Target,
+  version?: number,
+): Dependant[] =>
+  dependantViews(
+    actor,
+    state,
+    { workloads: [], resources: row.kind === 'model' ? endpointsRecalling(state, row.id, version) : [] },
+    target,
+    () => false,
+  ).map((one) => ({ ...one, reason: 'rollback' }))
 
 function nameFor(state: State, actor: Actor, row: WorkloadRow | ResourceRow): string | null {
   if ('tasks' in row) return mayRead(state, actor, row) ? `${row.name} (${row.id})` : null

@@ -109,9 +109,8 @@ export function checkPins(dependants: readonly Dependant[], options: DeletionOpt
 
 function reasonOf({ reason, kind, name, owner }: Dependant): string {
   const what = name === null ? `a private ${kind} of ${owner ?? 'another user'}` : `${kind} ${name}`
-  return { uses: `it is in use by ${what}`, pinned: `${what} is pinned`, active: `${what} is still active` }[
-    reason
-  ]
+  if (reason === 'pinned') return `${what} is pinned`
+  return reason === 'active' ? `${what} is still active` : `it is in use by ${what}`
 }
 
 /** Throws ProblemError `forbidden` for tasks, and for users who must first change their password. */

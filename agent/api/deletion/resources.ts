@@ -16,7 +16,7 @@ import { unsyncedBytesOf, type VolumeRow, volumeTeam } from '../../state/volumes
 import { supportsLevel } from '../../state/nodes/upgrade.ts'
 import { onlyVersion, versionsOf } from '../../state/resources/history.ts'
 import { userOf } from '../access/actors.ts'
-import { dependantViews, mayForce } from './dependants.ts'
+import { dependantViews, mayForce, rollbackViews } from './dependants.ts'
 import type { DeletionOptions, PlannedDeletion, TrashHandler } from './plan.ts'
 
 /** Plans the deletion of a resource that the actor may delete. Throws ProblemError if not even `force` would help. */
@@ -48,7 +48,7 @@ export function planResourceDeletion(
       dependantsOfResource(state, row),
       target,
       (one) => deletion !== 'credential' && wouldBreak(row, one),
-    ),
+    ).concat(rollbackViews(actor, state, row, target)),
     fingerprint: [row.created_at, row.updated_at, row.version].join(),
     released: () => ({
       items: itemsOfResource(state, row),

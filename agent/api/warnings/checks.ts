@@ -28,9 +28,9 @@ export const unchanged = (state: State, kind: Warning['kind'], id: string): Warn
 /** Finds failed and overdue backups. `now` is in ms since 1970. */
 export function checkBackups({ backups }: State, now: number): Warning[] {
   return [...backups.values()].flatMap(({ id, error, next_run }) => {
-    const isOverdue = id === 'scheduled' && next_run && now - Date.parse(next_run) > overdueHours * 3600_000
+    const isOverdue = id !== 'manual' && next_run && now - Date.parse(next_run) > overdueHours * 3600_000
     const text = error
-      ? message(id === 'scheduled' ? 'warning.backup' : 'warning.manual_backup', { error })
+      ? message(id === 'manual' ? 'warning.manual_backup' : 'warning.backup', { error })
       : isOverdue && message('warning.backup_overdue', { due: next_run })
     return text ? { kind: 'backup' as const, id, text } : []
   })

@@ -99,3 +99,24 @@ test('refuses to guess the version to delete', async () => {
   const targets = [{ kind: 'model_version', ref: 'net' }]
   await expect(remove('net', { targets, force: true })).rejects.toThrow('names no version')
 })
+
+test('names the endpoints that follow an alias, or need a version to roll back', async () => {
+  await sim.serve('chat', { model: 'net@one' })
+  sim.until(() => sim.view('chat').state === 'ready')
+  const users = async (alias: string) => (await services.models.dependants(admin, 'net', alias)).items
+  expect(await users('one')).toMatchObject([{ kind: 'endpoint', name: 'admin/chat' }])
+  expect(await users('two')).toEqual([])
+  await sim.serve('chat', { model: 'net@2' })
+  sim.until(
+    () =>
+      sim.view('chat').stable_revision === 2 &&
+      sim.view('chat').replicas.every((one) => one.revision === 2 || one.state === 'stopped'),
+  )
+  expect((await remove('net@1', { force: true })).dependants).toContainEqual(
+    expect.objectContaining({ name: 'admin/chat', reason: 'rollback', blocks: false }),
+  )
+  const rollBack = () => sim.service.change(admin, 'chat', { type: 'endpoint.rollback', revision: 1 })
+  await expect(rollBack()).rejects.toThrow('needs the model admin/net@1, which was deleted')
+  await restore('net@1')
+  expect(await rollBack()).toMatchObject({ model: 'admin/net@1' })
+})

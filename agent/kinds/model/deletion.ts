@@ -1,7 +1,7 @@
 import type { Dependant } from '../../../contract/data/deletion.ts'
 import { type Actor, ProblemError } from '../../../contract/index.ts'
 import { splitModelRef } from '../../../contract/kinds/model.ts'
-import { dependantViews, mayForce } from '../../api/deletion/dependants.ts'
+import { dependantViews, mayForce, rollbackViews } from '../../api/deletion/dependants.ts'
 import type { DeletionOptions, PlannedDeletion, TrashHandler } from '../../api/deletion/plan.ts'
 import {
   itemsOfResource,
@@ -69,6 +69,7 @@ export function planVersionDeletion(
     dependants: [
       ...aliases,
       ...dependantViews(actor, state, dependantsOfResource(state, row, version), target),
+      ...rollbackViews(actor, state, row, target, version),
     ],
     fingerprint: created_at,
     released: () => ({

@@ -14,6 +14,7 @@ export const modelHandlers = (models: ModelService, hubImports: HubImports) =>
     'models.files': ({ actor, params, query }) => models.files(actor, params, query),
     'models.download': async ({ actor, params, query }) =>
       attachment(await models.download(actor, params, query.path)),
+    'models.dependants': ({ actor, params, query }) => models.dependants(actor, params.model, query.alias),
     'models.set_alias': ({ actor, params, body }) =>
       models.setAlias(actor, params.model, params.alias, body.version),
     'models.delete_alias': async ({ actor, params }) =>

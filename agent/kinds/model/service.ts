@@ -56,6 +56,9 @@ import { addVersion, contentOf } from './register.ts'
 import { existing } from './state.ts'
 import { applyPlan, type PlannedDeletion } from '../../api/deletion/plan.ts'
 import { planVersionDeletion, type VersionDeletionOptions } from './deletion.ts'
+import type { Dependant } from '../../../contract/data/deletion.ts'
+import { dependantViews } from '../../api/deletion/dependants.ts'
+import { dependantsOfResource } from '../../state/deletion/dependants.ts'
 
 /** `model` is `NAME` or `OWNER/NAME`, and `version` is a number, an alias or `latest`. */
 type VersionRef = ReturnType<typeof splitModelRef>
@@ -186,6 +189,15 @@ export class ModelService {
   ): Promise<PlannedDeletion> {
     const row = await findModel(this.#deps.cluster, actor, ref.model, 'delete')
     return planVersionDeletion(this.#deps.cluster, actor, row, existing(row, ref.version), options)
+  }
+
+  /** A reader of a model sees only the work that they can read. */
+  async dependants(actor: Actor, model: string, alias?: string): Promise<{ items: Dependant[] }> {
+    const row = await findModel(this.#deps.cluster, actor, model, 'read')
+    const state = this.#deps.cluster.state()
+    const target = { name: alias ? `${row.id}@${alias}` : row.id, access: resourceTarget(row) }
+    const all = dependantViews(actor, state, dependantsOfResource(state, row, alias), target, () => false)
+    return { items: all.filter(({ name }) => name !== null || permits(actor, 'model:edit', target.access)) }
   }
 
   async setAlias(actor: Actor, model: string, alias: string, version: number): Promise<ModelVersion> {

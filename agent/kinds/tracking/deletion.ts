@@ -62,8 +62,8 @@ export class RunDeletion {
       released: () => dataOfRuns(this.#deps, [id]),
       apply: async () => {
         checkPins(await this.#dependants(caller, run), options)
-        if (action === 'delete') await this.#purge(caller, id)
-        if (action === 'trash') await this.#moveToTrash(caller, id)
+        if (action === 'delete') await this.#purge(caller, run)
+        if (action === 'trash') await this.#moveToTrash(caller, run)
         return action === 'trash' ? [id] : []
       },
     }
@@ -100,28 +100,28 @@ export class RunDeletion {
     return found.map((one) => ({ ...one, target: run.name, kind: 'run', blocks: true, can_force }))
   }
 
-  async #moveToTrash(caller: Caller, id: string): Promise<void> {
+  async #moveToTrash(caller: Caller, run: RunHeader): Promise<void> {
     // Without a leader, the spool takes a deletion even if its audit record is refused.
     const isSpooled = spooledSender(this.#deps, caller)
-    if (isSpooled) await this.#note(caller, 'run.delete', id)
+    if (isSpooled) await this.#note(caller, 'run.delete', run)
     await this.#runs.write(caller, {
       type: 'edit',
-      id,
+      id: run.id,
       change: { deleted: true, deleted_by: caller.user.name },
     })
-    if (!isSpooled) await this.#note(caller, 'run.delete', id)
+    if (!isSpooled) await this.#note(caller, 'run.delete', run)
   }
 
-  async #purge(caller: Caller, id: string): Promise<void> {
-    await purgeNow(this.#deps, [{ id }])
-    await this.#note(caller, 'run.purge', id)
+  async #purge(caller: Caller, run: RunHeader): Promise<void> {
+    await purgeNow(this.#deps, [{ id: run.id }])
+    await this.#note(caller, 'run.purge', run)
   }
 
-  #note({ user }: Caller, action: string, id: string): Promise<void> {
+  #note({ user }: Caller, action: string, { id, name }: RunHeader): Promise<void> {
     return this.#audit.note(user, {
       action,
       object: { kind: 'run', id },
-      text: message('audit.run_deleted', { id }),
+      text: message('audit.run_deleted', { id, name: name.slice(0, 200) }),
     })
   }
 }

@@ -124,6 +124,21 @@ describe('a deleted run', () => {
     await expect(plan.apply()).rejects.toThrow('run a is pinned')
   })
 
+  it.each(['run', 'project'] as const)(
+    'names the model that came from it in the plan for its %s',
+    async (kind) => {
+      const id = await finished(ana, 'a')
+      const tree = { ...world.keep({ weights: 'w' }), stored: 1, as_of: '2026-03-01T00:00:00.000Z' }
+      const source = { kind: 'run', run: id, name: 'a', logged_model: null, path: null } as const
+      const content = { tree, digest: 'd', format: 'other', file: null, source } as const
+      world.log.propose({ type: 'model.register', id: 'ana/net', content, fields: {} }, ana)
+      const targets = [{ kind, ref: kind === 'run' ? id : 'vision' }]
+      expect((await api.deletions.create(ana, DeletionRequest.parse({ targets }))).dependants).toMatchObject([
+        { name: 'ana/net@1', reason: 'lineage', blocks: false },
+      ])
+    },
+  )
+
   it('protects the files of a pinned run, and audits deleted files and overrides', async () => {
     const id = await finished(ana, 'a')
     await api.runFiles.delete(ana, id, 'dir')

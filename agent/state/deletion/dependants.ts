@@ -33,10 +33,10 @@ export function dependantsOfRef(state: State, ref: string): Dependants {
 }
 
 /**
- * Returns the dependants of a resource, or of one of its versions. Users who cannot read it do not count, so that
+ * Returns the dependants of a resource, or of one of its versions or aliases. Users who cannot read it do not count, so that
  * they cannot keep its owner from deleting it.
  */
-export function dependantsOfResource(state: State, row: ResourceRow, version?: number): Dependants {
+export function dependantsOfResource(state: State, row: ResourceRow, version?: number | string): Dependants {
   const ids = idsOf(state, row)
   const direct = ids.map((id) => dependantsOfRef(state, resourceKey({ kind: row.kind, id })))
   const isNamedIn = (document: object, user: WorkloadRow | ResourceRow) => {
@@ -55,7 +55,12 @@ export function dependantsOfResource(state: State, row: ResourceRow, version?: n
   const naming = kindsWithNames
     .flatMap((kind) => resourceRefs.find(state.resources, `kind:${kind}`))
     .filter((other) => other !== row && isNamedIn(other.spec, other))
-  const serving = row.kind === 'model' ? endpointsServing(state, row.id, version) : []
+  const serving =
+    row.kind !== 'model'
+      ? []
+      : typeof version === 'string'
+        ? allEndpoints(state).filter(({ spec }) => spec.model === `${row.id}@${version}`)
+        : endpointsServing(state, row.id, version)
   const mounting = direct
     .flatMap(({ workloads }) => workloads)
     .filter(({ spec }) => version === undefined || mountsOf(spec, row.kind)?.includes(`${row.id}@${version}`))

@@ -12,6 +12,10 @@ export interface ClusterRow extends Versioned {
   readonly created_at: string
   /** The state level with which it was created, if that was 5 or higher. */
   readonly created_at_level?: number
+  /** End of the last full backup whose job has since been removed or replaced. */
+  readonly last_backup?: string
+  /** When a client last downloaded a backup. */
+  readonly last_download?: string
   /** The cluster's CA certificate, PEM. */
   readonly ca: string
   /** The previous CA. It is trusted while nodes have certificates from it. */

@@ -27,11 +27,23 @@ export const currentRevisions = ({ status: { revisions, stable, target } }: Endp
 
 /** Returns the endpoints whose stable or target revision serves a model or one version of it, also as a base model. */
 export const endpointsServing = (state: Pick<State, 'resources'>, model: string, version?: number) =>
-  allEndpoints(state).filter((row) =>
-    currentRevisions(row)
-      .flatMap(modelsOf)
-      .some((ref) => (version === undefined ? ref.startsWith(`${model}@`) : ref === `${model}@${version}`)),
+  allEndpoints(state).filter((row) => needsModel(currentRevisions(row), model, version))
+
+/** Returns the endpoints that need a model, or one version of it, only to roll back. */
+export const endpointsRecalling = (
+  state: Pick<State, 'resources'>,
+  model: string,
+  version?: number,
+): EndpointRow[] =>
+  allEndpoints(state).filter(
+    (row) =>
+      needsModel(row.status.revisions, model, version) && !needsModel(currentRevisions(row), model, version),
   )
+
+const needsModel = (revisions: readonly Revision[], model: string, version?: number) =>
+  revisions
+    .flatMap(modelsOf)
+    .some((ref) => (version === undefined ? ref.startsWith(`${model}@`) : ref === `${model}@${version}`))
 
 export interface Replica {
   readonly workload: WorkloadRow

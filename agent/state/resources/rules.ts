@@ -59,11 +59,7 @@ function putSpec(tx: Transaction, command: CommandOf<'resource.put'>): void {
   checkKey(tx, sealed)
   const before = tx.get('resources', resourceKey(command))
   if (before) recheckAccess(tx, `${kind}:edit`, resourceTarget(before))
-  if (before && command.if_version === 0)
-    throw new ProblemError('precondition_failed', `The ${kind} ${id} already exists.`, {
-      hint: 'Choose another name, or edit the existing one.',
-    })
-  checkVersion(id, before?.resource_version ?? 0, command.if_version)
+  checkVersion(`the ${kind} ${id}`, before?.resource_version ?? 0, command.if_version)
   if (
     before &&
     !sealed &&

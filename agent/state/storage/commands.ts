@@ -4,13 +4,15 @@ import type { Archived, BlobRow } from '../state.ts'
 import type { SourceOutputs } from '../workloads/rows.ts'
 import type { BackupRow } from './rows.ts'
 
-export type BackupCommand = Pick<BackupRow, 'id'> &
-  (
-    | ({ type: 'backup.start' } & Pick<BackupRow, 'target' | 'sealed' | 'retain' | 'cron' | 'time_zone'>)
-    | { type: 'backup.cancel' }
-    | { type: 'backup.progress'; due: string; copied_bytes: number }
-    | { type: 'backup.end'; due: string; next_run: string | null; result: FullBackup | { error: string } }
-  )
+export type BackupCommand =
+  | { type: 'backup.downloaded' }
+  | (Pick<BackupRow, 'id'> &
+      (
+        | ({ type: 'backup.start' } & Pick<BackupRow, 'target' | 'sealed' | 'retain' | 'cron' | 'time_zone'>)
+        | { type: 'backup.cancel' }
+        | { type: 'backup.progress'; due: string; copied_bytes: number }
+        | { type: 'backup.end'; due: string; next_run: string | null; result: FullBackup | { error: string } }
+      ))
 
 /** Replaces the holders of a stored item, unless they no longer equal `from`. */
 export interface HolderChange {

@@ -17,7 +17,9 @@ export function auditIndexKeys(record: StoredAuditRecord): string[] {
 
 /** Returns the most selective index for a query, or undefined if it needs a full scan. */
 export function auditIndexOf({ actor, object }: AuditRead): string | undefined {
-  if (object?.includes('/')) return byObject(object)
+  // Only a scan finds a name, or an ID without its kind.
+  if (object && /^(user|team)\/|^\w+\/(node-\d+|[a-z]{3}-\w{8}-\w+|[0-9a-f]{32})$/.test(object))
+    return byObject(object)
   return actor === undefined ? undefined : byActor(actorOf(actor))
 }
 

@@ -40,26 +40,28 @@ export function auditVerbs(parent: Command, tool: Tool): void {
   verifyVerb(audit, tool)
 }
 
-function listVerb(audit: Command, tool: Tool): void {
-  verb(audit, 'list', 'List audit records, newest first')
+const withFilters = (command: Command) =>
+  command
     .option('--actor <name>', 'Filter by actor: a user name or task:ID')
-    .option(
-      '--action <action>',
-      'Filter by action, such as experiment.delete, or by prefix, such as "experiment."',
-    )
-    .option('--object <kind/id>', 'Filter by object, such as node/node-2 or user/ana')
-    .option('--refused', 'Show only refused requests')
-    .option('--from <time>', 'Show records from this time or date, such as 2026-01-31', timeOption)
-    .option('--to <time>', 'Show records up to this time or date', timeOption)
+    .option('--action <action>', 'Filter by action, such as experiment.delete, "experiment." or delete')
+    .option('--object <object>', 'Filter by object, such as user/ana, or by a part of its name or ID')
+    .option('--refused', 'Only refused requests')
+    .option('--from <time>', 'Only records from this time or date, such as 2026-01-31', timeOption)
+    .option('--to <time>', 'Only records up to this time or date', timeOption)
+
+function filterOf({ actor, action, object, from, to, refused }: Omit<ListOptions, 'limit'>) {
+  const given = { actor, action, object, from, to, decision: refused ? 'refused' : undefined }
+  return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined))
+}
+
+function listVerb(audit: Command, tool: Tool): void {
+  withFilters(verb(audit, 'list', 'List audit records, newest first'))
     .option('--limit <n>', 'Maximum number of records', integerOption(1, 100_000), 50)
     .action((options: ListOptions) =>
       connected(tool, options, async ({ client }) => {
-        const { actor, action, object, from, to, limit } = options
-        const given = { actor, action, object, from, to, decision: options.refused ? 'refused' : undefined }
-        const filter = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined))
         const found = await collect(
-          (page) => client.call('audit.list', { query: { ...page, ...filter } }),
-          limit,
+          (page) => client.call('audit.list', { query: { ...page, ...filterOf(options) } }),
+          options.limit,
         )
         print(tool.terminal, options.output, found, () => table(columns, found.items))
         if (found.next_page_token) tool.terminal.err('More records exist. Increase --limit to see them.\n')
@@ -75,7 +77,8 @@ const columns: Column<AuditRecord>[] = [
   { title: 'ACTION', cell: ({ action }) => plain(action) },
   {
     title: 'OBJECT',
-    cell: ({ object }) => plain(object.id === null ? object.kind : `${object.kind}/${object.id}`),
+    cell: ({ object: { kind, id }, name }) =>
+      plain((id === null ? kind : `${kind}/${id}`) + (name ? ` (${name})` : '')),
   },
   {
     title: 'RESULT',
@@ -85,7 +88,7 @@ const columns: Column<AuditRecord>[] = [
 ]
 
 function exportVerb(audit: Command, tool: Tool): void {
-  verb(audit, 'export', 'Export the audit log as JSON Lines')
+  withFilters(verb(audit, 'export', 'Export the audit log as JSON Lines'))
     .argument('[file]', 'File to create (default: stdout)')
     .option(
       '--after <seq>',
@@ -93,9 +96,10 @@ function exportVerb(audit: Command, tool: Tool): void {
       integerOption(0, Number.MAX_SAFE_INTEGER),
       0,
     )
-    .action((file: string | undefined, options: CommonOptions & { after: number }) =>
+    .action((file: string | undefined, options: Omit<ListOptions, 'limit'> & { after: number }) =>
       connected(tool, options, async ({ client }) => {
-        const { body } = await client.raw('audit.export', { query: { after: options.after } })
+        const filter = filterOf(options)
+        const { body } = await client.raw('audit.export', { query: { ...filter, after: options.after } })
         const chunks = (body ?? []) as AsyncIterable<Uint8Array>
         if (file === undefined) {
           const text = new TextDecoder()
@@ -113,7 +117,10 @@ function exportVerb(audit: Command, tool: Tool): void {
         } finally {
           await target.close()
         }
-        tool.terminal.err(`Exported to ${file}. To verify it, run: submarine admin audit verify ${file}\n`)
+        const check = Object.keys(filter).length
+          ? 'A filtered export cannot be verified.'
+          : `To verify it, run: submarine admin audit verify ${file}`
+        tool.terminal.err(`Exported to ${file}. ${check}\n`)
       }),
     )
 }

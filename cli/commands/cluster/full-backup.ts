@@ -1,4 +1,4 @@
-import { Argument, type Command } from 'commander'
+import type { Command } from 'commander'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -81,7 +81,7 @@ async function resultOf(
 
 /** Adds `status` and `cancel`. */
 export function backupJobVerbs(backup: Command, tool: Tool): void {
-  verb(backup, 'status', 'Show the schedule and the results of backups to a storage').action(
+  verb(backup, 'status', 'Show the schedules and the results of backups to a storage').action(
     (options: CommonOptions) => {
       return connected(tool, options, async ({ client }) => {
         const status = await client.call('backups.get', {})
@@ -94,8 +94,8 @@ export function backupJobVerbs(backup: Command, tool: Tool): void {
       })
     },
   )
-  verb(backup, 'cancel', 'Remove the schedule, or stop a manual backup to a storage')
-    .addArgument(new Argument('<job>', 'Backup job').choices(['scheduled', 'manual']))
+  verb(backup, 'cancel', 'Remove a schedule, or stop a manual backup to a storage')
+    .argument('<job>', 'Backup job from `status`: manual, scheduled or scheduled-N')
     .action((id: BackupJob['id'], options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         await client.call('backups.cancel', { query: { id } })

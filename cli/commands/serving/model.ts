@@ -21,6 +21,7 @@ import type { KindCommand } from '../kind-command.ts'
 import { type HostSource, hostSource, registerModel, runOf } from './register-model.ts'
 import { downloadTo, fileColumns, trimmed } from '../data/tree-files.ts'
 import { deleteWithPlan, type DeletionOptions, deletionOptions } from '../deletion.ts'
+import { dependantName } from '../../output/deletion-plan.ts'
 
 const nameArgument = ['<name>', 'Name of the model (NAME or OWNER/NAME)'] as const
 const versionArgument = ['<name>', 'NAME, NAME@VERSION or NAME@ALIAS'] as const
@@ -218,8 +219,17 @@ function aliasVerb(group: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const params = { ...splitModelRef(ref), alias }
         const name = plain(`${params.model}@${alias}`)
+        const nameDependants = async () => {
+          // A token may be allowed to change an alias, but not to read the model.
+          const { items } = await client
+            .call('models.dependants', { params, query: { alias } })
+            .catch(() => ({ items: [] }))
+          for (const one of items)
+            tool.terminal.err(`${plain(`${dependantName(one)} uses ${one.target}`)}.\n`)
+        }
         if (options.remove) {
           await client.call('models.delete_alias', { params })
+          await nameDependants()
           return print(
             tool.terminal,
             options.output,
@@ -229,6 +239,7 @@ function aliasVerb(group: Command, tool: Tool): void {
         }
         const { version } = await client.call('models.version', { params })
         const set = await client.call('models.set_alias', { params, body: { version } })
+        await nameDependants()
         print(tool.terminal, options.output, set, () => `${name} now points to version ${version}.\n`)
       }),
     )

@@ -1,9 +1,10 @@
 import { z } from 'zod'
 import { ArtifactPath } from '../../grammar/text.ts'
-import { ModelRegistration, ModelVersion, ModelVersionPatch } from '../../kinds/model.ts'
+import { ModelAlias, ModelRegistration, ModelVersion, ModelVersionPatch } from '../../kinds/model.ts'
 import { HubImport, HubProgress } from '../../serving/hub.ts'
 import { entryFields } from '../../trees/entry.ts'
 import { consistency, page, pageOf, type Route } from '../route.ts'
+import { Dependant } from '../../data/deletion.ts'
 
 const selection = { path: ArtifactPath.optional().describe('A file or directory. Default: the whole model.') }
 const FilesQuery = z.object({
@@ -26,6 +27,7 @@ export const modelRoutes = {
   'models.delete_version': { method: 'DELETE', path: '/models/{model}/versions/{version}', summary: 'Delete a model version that has no alias and is not in use', access: 'model:delete', status: 204, problems: ['not_found', 'conflict', 'outcome_unknown'] },
   'models.files': { method: 'GET', path: '/models/{model}/versions/{version}/files', summary: 'List the files of a model version', access: 'model:read', query: FilesQuery, status: 200, reply: pageOf(ModelFile), problems: ['not_found', 'conflict', 'node_unreachable'] },
   'models.download': { method: 'GET', path: '/models/{model}/versions/{version}/download', summary: 'Download a file of a model version, or a directory as a tar file; supports Range requests', access: 'model:read', query: z.object(selection), status: 200, stream: 'bytes', problems: ['not_found', 'node_unreachable'] },
+  'models.dependants': { method: 'GET', path: '/models/{model}/dependants', summary: 'List the endpoints and other work that use a model, or follow one of its aliases', access: 'model:read', query: z.object({ alias: ModelAlias.optional() }), status: 200, reply: z.object({ items: z.array(Dependant) }), problems: ['not_found'] },
   'models.set_alias': { method: 'PUT', path: '/models/{model}/aliases/{alias}', summary: 'Point an alias to a version of a model', access: 'model:edit', body: z.strictObject({ version: z.int().min(1) }), status: 200, reply: ModelVersion, problems: ['not_found', 'outcome_unknown'] },
   'models.delete_alias': { method: 'DELETE', path: '/models/{model}/aliases/{alias}', summary: 'Remove an alias of a model', access: 'model:edit', status: 204, problems: ['not_found', 'outcome_unknown'] },
 } as const satisfies Record<string, Route> // prettier-ignore

@@ -8,6 +8,7 @@
   import { find } from './find.ts'
   import { markdownOf } from './markdown.ts'
   import { recent, used } from './recent.ts'
+  import { words } from '../../messages/words.ts'
 
   interface Props {
     showShortcuts: () => void
@@ -27,7 +28,7 @@
     choose: (what, value) => preferences.choose(what, value),
     speak: (language) => (preferences.language = language),
     copyPage: () => void copyPage(),
-    logOut: () => void login.logOut(),
+    logOut: () => void login.logOut().catch((error: unknown) => notices.bad(words.notLoggedOut, error)),
     showShortcuts: () => showShortcuts(),
   }
   let all = $state.raw(commandsFor(cluster.nodes, cluster.experiments, handlers))

@@ -93,6 +93,7 @@
 <FormDialog {title} {close} {save} {lacking}>
   <TextFields bind:form fields={{ name: !before && { label: words.name, at: '/path/dataset' } }} />
   {#if withData}
+    {#if before}<p>{t.replacesAll}</p>{/if}
     <div><Choice label={t.source} {options} current={from} select={(key) => (from = key)} /></div>
     {#if from === 'upload'}<UploadField label={t.files} bind:this={files} />
     {:else}<TextFields bind:form fields={sourceFields[from]} />{/if}

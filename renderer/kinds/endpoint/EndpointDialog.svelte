@@ -36,12 +36,15 @@
   import ImportProgress from '../model/ImportProgress.svelte'
   import ModelFit from './ModelFit.svelte'
   import { inFormWords } from '../../ui/without-commands.ts'
+  import { findInTrash } from '../../pages/trash/find.ts'
+  import { t as trash } from '../../messages/trash.ts'
+  import SecretsField from '../secret/SecretsField.svelte'
 
-  /** `endpoint` is the one to edit. Otherwise a new one is created, by default for `model`. */
+  /** `endpoint` is the one to edit. Otherwise a new one is created. `model` is filled in. */
   const { endpoint, model, close }: { endpoint?: Endpoint; model?: string; close: () => void } = $props()
   const { api, login, notices, router } = getConsole()
   const before = untrack((): Partial<Endpoint> => endpoint ?? { model })
-  let form = $state(formOf(before))
+  let form = $state(untrack(() => formOf({ ...before, ...(model && { model }) })))
   let team = $state('')
   let codeField = $state<DialogCodeField>()
   const runtimes = new Reading(() => api.call('servingRuntimes.list', {}))
@@ -120,7 +123,10 @@
     return `${added.model}@${added.version}`
   }
 
-  async function save(): Promise<undefined> {
+  async function save(): Promise<string | undefined> {
+    // An OWNER/NAME in the trash must not fetch a stranger's model of the same name.
+    const typed = form.model.trim().replace(/@.*/, '')
+    if (hub && (await findInTrash(api, 'model', typed))) return trash.wasDeleted(typed)
     const imported = hub && { model: await importModel(hub) }
     const code = await codeField?.resolve()
     const { id } = await api.call('endpoints.put', {
@@ -130,6 +136,7 @@
     })
     notices.good(common.saved(id))
     if (!endpoint) router.go(href('endpoints', undefined, { endpoint: id }))
+    return undefined
   }
 </script>
 
@@ -176,6 +183,7 @@
       initial={before.code}
       bind:this={codeField}
     />
+    <SecretsField bind:value={form.secrets} />
     <CallEndpointsField bind:value={form.calls} />
   </MoreOptions>
 </FormDialog>

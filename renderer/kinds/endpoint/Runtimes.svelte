@@ -17,7 +17,10 @@
   const { api, login } = getConsole()
   const reading = new Reading(() => api.call('servingRuntimes.list', {}))
   void reading.refresh()
-  let form = $state<{ name: string; json: string }>()
+  let form = $state<{ name: string; json: string; edited: string }>()
+  const replaced = $derived(
+    reading.value?.items.find(({ name }) => name === form?.name.trim() && name !== form.edited),
+  )
   const body = $derived(form && (parseJson(form.json) as ServingRuntimeInput | undefined))
   const columns = [
     { key: 'name', title: words.name, cell },
@@ -26,11 +29,15 @@
     { key: 'actions', title: words.actions, cell, quiet: true, end: true },
   ]
   const fields = $derived({
-    name: { label: words.name, at: '/path/runtime', hint: t.runtimeNameHint },
+    name: {
+      label: words.name,
+      at: '/path/runtime',
+      hint: replaced ? words.replaces(replaced.name) : t.runtimeNameHint,
+    },
     json: { label: t.settings, error: body ? undefined : t.invalidJson, rows: 16 },
   })
   const edit = ({ name, origin: _, ...rest }: ServingRuntime) =>
-    (form = { name, json: JSON.stringify(rest, null, 2) })
+    (form = { name, edited: name, json: JSON.stringify(rest, null, 2) })
 
   async function save(): Promise<undefined> {
     await api.call('servingRuntimes.put', { params: { runtime: form!.name.trim() }, body: body! })

@@ -2,6 +2,7 @@ import { Deployment, type Endpoint, type EndpointInput } from '../../../contract
 import { ModelTask } from '../../../contract/serving/tasks.ts'
 import { t } from '../../messages/endpoints.ts'
 import { commandText, splitWords } from '../../../contract/workload/command-text.ts'
+import { secretLines, secretsFrom } from '../secret/uses.ts'
 
 export const scaleFields = { min_replicas: { label: t.min, hint: t.minHint }, max_replicas: { label: t.max } }
 
@@ -24,6 +25,7 @@ export function formOf(endpoint: Partial<Endpoint>) {
     ...resourceFields(resources),
     packages: (endpoint.kernel?.with ?? []).join('\n'),
     token: '',
+    secrets: secretLines(endpoint.secrets),
     calls: endpoint.call_endpoints ? 'yes' : '',
     min_replicas: String(endpoint.min_replicas ?? 1),
     max_replicas: String(endpoint.max_replicas ?? 1),
@@ -99,6 +101,7 @@ export function bodyOf(form: Form, before: Partial<Endpoint>): EndpointInput {
         ? before.kernel
         : { ...before.kernel, with: form.packages.match(/\S(.*\S)?/g) ?? undefined },
     environment: form.environment || (image ? { image } : undefined),
+    secrets: form.secrets === initial.secrets ? before.secrets : secretsFrom(form.secrets),
     call_endpoints: form.calls ? true : undefined,
     ...scaleOf(form),
     canary_percent: numberOf(form.canary_percent),

@@ -21,6 +21,7 @@
   import Lineage from './Lineage.svelte'
   import RegisterDialog from './RegisterDialog.svelte'
   import Versions from './Versions.svelte'
+  import Endpoints from './Endpoints.svelte'
 
   const { model, buttons }: { model: Model; buttons: Snippet } = $props()
   const { api, login, router } = getConsole()
@@ -76,7 +77,10 @@
     {:else if !chosen}
       {#if reading.value}{@render empty()}
       {:else}<Loading problem={reading.problem} />{/if}
-    {:else if tab === 'versions'}<Versions {model} {rows} {deploy} {refresh} />
+    {:else if tab === 'versions'}
+      <div class="stack">
+        <Versions {model} {rows} {deploy} {refresh} /><Endpoints model={model.id} version={chosen.version} />
+      </div>
     {:else}
       <div class="stack">
         <select aria-label={common.version} style:width="8rem" bind:value={() => chosen.version, choose}>

@@ -15,12 +15,19 @@
   import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
 
-  const { id, mayEdit }: { id: string; mayEdit: boolean } = $props()
+  const { id, version, mayEdit }: { id: string; version: number; mayEdit: boolean } = $props()
   const { api, notices } = getConsole()
   const reading = new Reading(() => api.call('notebooks.versions', { params: { notebook: id } }))
-  void reading.refresh()
+  $effect(() => void (version && reading.refresh()))
   const versions = $derived(reading.value?.items ?? [])
-  let at = $state(0)
+  /** Undefined means the newest version. */
+  let picked = $state<number>()
+  const at = $derived(
+    Math.max(
+      0,
+      versions.findIndex((one) => one.version === picked),
+    ),
+  )
   const chosen = $derived(versions[at])
 
   async function compare(newer: Notebook, older: Notebook | undefined) {
@@ -37,14 +44,17 @@
       })
     await notices.outcome(put, common.saved(id), t.notRestored)
     await reading.refresh()
-    at = 0
+    picked = undefined
   }
 </script>
 
 {#if chosen}
   <div class="stack">
     <div class="toolbar">
-      <select aria-label={common.version} bind:value={at}>
+      <select
+        aria-label={common.version}
+        bind:value={() => at, (index) => (picked = versions[index]?.version)}
+      >
         {#each versions as one, index (one.version)}
           <option value={index}>
             v{one.version} · {localTime(one.updated_at, Date.now())} · {one.updated_by.replace(/^user:/, '')}

@@ -66,7 +66,7 @@
     {@render buttons()}
   {/snippet}
   {#snippet children(tab)}
-    {#if tab === 'history'}<History {id} {mayEdit} />
+    {#if tab === 'history'}<History {id} {version} {mayEdit} />
     {:else if reading.problem}<ProblemView problem={reading.problem} />
     {:else if reading.value}<Card><NotebookView notebook={reading.value.content} /></Card>
     {:else}<Loading />{/if}

@@ -12,6 +12,10 @@
   import EnvironmentField from '../environment/EnvironmentField.svelte'
   import { fromKernel, kernelOf } from '../environment/kernel-form.ts'
   import KernelFields from '../environment/KernelFields.svelte'
+  import { emptyForm } from '../../pages/experiments/form.ts'
+  import MoreOptions from '../../ui/MoreOptions.svelte'
+  import DataFields from '../DataFields.svelte'
+  import { attachedData } from './session-form.ts'
 
   const { notebook, close }: { notebook: Notebook; close: () => void } = $props()
   const { api, router } = getConsole()
@@ -22,6 +26,7 @@
     image: '',
   })
   let kernel = $state(fromKernel())
+  let data = $state(emptyForm())
   let codeField = $state<DialogCodeField>()
   const fields = $derived({
     image: !form.environment && {
@@ -44,6 +49,7 @@
         parameters: parseParameters(form.parameters.split('\n')),
         resources: form.resources.trim() || sessionSizes.S,
         code: await codeField?.resolve(),
+        ...attachedData(data),
         ...kernelOf(kernel),
         environment: form.environment || (image ? { image } : undefined),
       },
@@ -57,4 +63,5 @@
   <TextFields bind:form {fields} />
   <DialogCodeField label={t.code} bind:this={codeField} />
   <KernelFields bind:form={kernel} />
+  <MoreOptions><DataFields bind:form={data} /></MoreOptions>
 </FormDialog>

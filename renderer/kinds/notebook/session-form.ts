@@ -4,11 +4,12 @@ import { homeVolume, packagesVolumePrefix } from '../../../contract/kinds/volume
 import { type Editor, idleSecondsOf } from '../../../contract/notebooks/editors.ts'
 import { type Session, type SessionInput, sessionSizes } from '../../../contract/notebooks/session.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
-import { emptyForm, fromSpec } from '../../pages/experiments/form.ts'
+import { emptyForm, type FormValues, fromSpec } from '../../pages/experiments/form.ts'
 import { kernelOf } from '../environment/kernel-form.ts'
+import { secretsFrom } from '../secret/uses.ts'
 
 /** Fields of the last start that the form does not show. */
-type Carried = Partial<Pick<SessionInput, 'env' | 'secrets' | 'queue' | 'priority' | 'constraints' | 'code'>>
+type Carried = Partial<Pick<SessionInput, 'env' | 'queue' | 'priority' | 'constraints' | 'code'>>
 
 export const blankSession = (name: string) => ({
   ...emptyForm(),
@@ -36,7 +37,7 @@ export function sessionAgain(session: Session, spec: Experiment['spec']): Sessio
   )
   const own = { ...spec, volumes, roles: { worker: { ...role, env } } }
   const values = fromSpec(own)
-  const { secrets, queue, priority, constraints } = specToInput(own) as Carried
+  const { queue, priority, constraints } = specToInput(own) as Carried
   const [size = 'custom'] =
     Object.entries(sessionSizes).find(
       ([, { cpu, memory }]) => cpu === role.resources.cpu && memory === role.resources.memory,
@@ -52,27 +53,37 @@ export function sessionAgain(session: Session, spec: Experiment['spec']): Sessio
     idle: idle === 3600 ? '' : String(idle ?? ''),
     reuse: '',
     // A workspace remembers its code, but a compute cluster has none.
-    carried: { env, secrets, queue, priority, constraints, code: spec.cluster ? spec.code : undefined },
+    carried: { env, queue, priority, constraints, code: spec.cluster ? spec.code : undefined },
     usualCluster: spec.cluster ? undefined : 'local',
   }
 }
 
 /** Lists the settings of the last start that have no field. */
 export function carriedSettings({
-  carried: { env = {}, secrets = [], queue, priority, constraints = [] },
+  carried: { env = {}, queue, priority, constraints = [] },
   gpuMemory,
   beside,
 }: SessionForm): string[] {
   const named = { queue, priority, 'gpu.memory': gpuMemory, ...beside.gpu, ...beside.resources }
   return [
     ...Object.keys(env).map((name) => `$${name}`),
-    ...secrets.map((one) => (typeof one === 'string' ? one : String(one['name']))),
     ...constraints,
     ...Object.entries(named).flatMap(([key, value]) => (value ? `${key}=${value}` : [])),
   ]
 }
 
 const lines = (text: string) => text.match(/\S(.*\S)?/g) ?? []
+
+/** Returns what `DataFields` has picked. */
+export const attachedData = (form: FormValues) => ({
+  mounts: lines(form.mounts),
+  volumes: lines(form.volumes),
+  models: lines(form.models),
+  inputs: lines(form.inputs),
+  datasets: lines(form.datasets),
+  storages: lines(form.storages),
+  secrets: secretsFrom(form.secrets),
+})
 
 /** Returns the request, without its code. */
 export function sessionBody(form: SessionForm) {
@@ -103,11 +114,6 @@ export function sessionBody(form: SessionForm) {
     shared: !!form.shared,
     call_endpoints: !!form.calls || undefined,
     ...kernelOf(form),
-    mounts: lines(form.mounts),
-    volumes: lines(form.volumes),
-    models: lines(form.models),
-    inputs: lines(form.inputs),
-    datasets: lines(form.datasets),
-    storages: lines(form.storages),
+    ...attachedData(form),
   }
 }

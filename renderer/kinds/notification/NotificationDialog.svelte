@@ -16,6 +16,7 @@
   import Button from '../../ui/Button.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import SettingsDialog from './SettingsDialog.svelte'
+  import { problemFrom } from '../../api/client.ts'
 
   /** `notification` is the one to update, or undefined to create one. */
   const { notification, close }: { notification: Notification | undefined; close: () => void } = $props()
@@ -50,17 +51,22 @@
   const isNewHost = $derived(!!host && !!settings.value && !settings.value.webhook_hosts.some(covers))
 
   async function save(): Promise<undefined> {
-    if (isNewHost && allows) {
-      const now = await api.call('notificationSettings.get', {})
+    const old = isNewHost && allows ? await api.call('notificationSettings.get', {}) : undefined
+    if (old)
       await api.call('notificationSettings.set', {
-        body: { ...now, webhook_hosts: [...new Set([...now.webhook_hosts, host])] },
+        body: { ...old, webhook_hosts: [...new Set([...old.webhook_hosts, host])] },
       })
-    }
-    const { id } = await api.call('notifications.put', {
-      params: { notification: form.name.trim() },
-      body: { type: form.type, events, ...(url && { url, signing_key }) },
-      headers: before ? {} : createOnly,
-    })
+    const { id } = await api
+      .call('notifications.put', {
+        params: { notification: form.name.trim() },
+        body: { type: form.type, events, ...(url && { url, signing_key }) },
+        headers: before ? {} : createOnly,
+      })
+      .catch(async (error: unknown) => {
+        if (old && problemFrom(error).code !== 'outcome_unknown')
+          await api.call('notificationSettings.set', { body: old }).catch(() => undefined)
+        throw error
+      })
     notices.good(common.saved(id))
   }
 </script>

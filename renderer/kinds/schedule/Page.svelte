@@ -9,8 +9,9 @@
   import ResourcePage from '../ResourcePage.svelte'
   import { icon } from './icon.ts'
   import ScheduleDialog from './ScheduleDialog.svelte'
+  import Status from '../../ui/Status.svelte'
 
-  const { api, login, notices } = getConsole()
+  const { api, cluster, login, notices } = getConsole()
   const columns = $derived([
     { key: 'cron', title: t.cron, cell: times },
     { key: 'next', title: t.nextRun, cell: next, by: (one: Schedule) => one.next_run ?? '' },
@@ -34,7 +35,11 @@
 {#snippet runs({ last_runs }: Schedule)}
   {#each last_runs.slice(0, 3) as { due_at, outcome, experiment, error } (due_at)}
     <p class="wraps">
-      {#if experiment}<a href={href('experiment', { id: experiment })}>{t.submitted}</a>
+      {#if experiment}
+        {const state = $derived(cluster.experiment(experiment)?.state)}
+        <a href={href('experiment', { id: experiment })}>
+          {#if state}<Status {state} />{:else}{t.submitted}{/if}
+        </a>
       {:else}<Badge tone={error ? 'bad' : 'neutral'}>{t[outcome]}</Badge>{/if}
       <Time at={due_at} relative />
       {error}

@@ -11,6 +11,9 @@
   import type { Schedule } from '../../../contract/kinds/schedule.ts'
   import { formatYaml } from '../../../contract/grammar/yaml-spelling.ts'
   import { readSpec } from '../../pages/experiments/spec-text.ts'
+  import { allItems } from '../../../contract/api/all-pages.ts'
+  import { Reading } from '../../ui/read.svelte.ts'
+  import TextField from '../../ui/TextField.svelte'
 
   /** `schedule` is the one to update, or undefined to create one. */
   const { schedule, close }: { schedule: Schedule | undefined; close: () => void } = $props()
@@ -34,6 +37,14 @@
     description: { label: common.description, optional: true },
   })
 
+  const templates = new Reading(() => allItems((query) => api.call('templates.list', { query })))
+  void templates.refresh()
+  function useTemplate(id: string) {
+    const { parameters } = templates.value?.find((one) => one.id === id) ?? {}
+    const values = parameters?.filter((one) => one.required).map((one) => [one.name, ''] as const)
+    if (values) form.experiment = formatYaml({ template: id, parameters: Object.fromEntries(values) })
+  }
+
   async function save(): Promise<string | undefined> {
     const { name, ...values } = form
     const { input: experiment, faults } = readSpec(values.experiment, () => [])
@@ -56,4 +67,12 @@
   lacking={!form.name.trim()}
 >
   <TextFields bind:form {fields} />
+  {#if templates.value?.length && !form.experiment.trim()}
+    <TextField
+      label={t.fromTemplate}
+      optional
+      options={[['', ''], ...templates.value.map(({ id }) => [id, id] as const)]}
+      bind:value={() => '', useTemplate}
+    />
+  {/if}
 </FormDialog>

@@ -29,18 +29,27 @@
   let team = $state('')
   let description = $state(before?.description ?? '')
   let value = $state('')
+  /** An input would replace the line breaks of a pasted key. */
+  let pasted = $state('')
   let files = $state<FileList>()
   const file = $derived(files?.[0])
   const large = $derived((file?.size ?? 0) > mostSecretBytes)
 
+  function paste(event: ClipboardEvent) {
+    const text = event.clipboardData?.getData('text') ?? ''
+    if (!/[\r\n]/.test(text.trim())) return
+    event.preventDefault()
+    ;[pasted, value] = [text, '']
+  }
+
   async function save(): Promise<string | undefined> {
-    const given = file ? await valueOf(file) : { value, encoding: 'text' as const }
+    const given = file ? await valueOf(file) : { value: value || pasted, encoding: 'text' as const }
     const about = {
       kind,
       ...(kind === 'keytab' && principal ? { principal: principal.trim() } : {}),
       url: (serverFields.url && server.url.trim()) || undefined,
       known_hosts: (serverFields.known_hosts && server.known_hosts.trim()) || undefined,
-      ...(description ? { description } : {}),
+      description,
       ...(!before && team.trim() ? { team: team.trim() } : {}),
     }
     const params = { secret: name.trim() }
@@ -58,7 +67,7 @@
   title={before ? common.editOne(before.id) : t.create}
   {close}
   {save}
-  lacking={!name.trim() || large || (!file && !value)}
+  lacking={!name.trim() || large || (!file && !value && !pasted)}
 >
   {#if !before}
     <TextField label={words.name} at="/path/secret" hint={t.nameHint} bind:value={name} />
@@ -79,7 +88,9 @@
   <TextField
     label={t.value}
     at="/value"
-    hint={t.valueHint}
+    hint={pasted && !value ? t.pasted(pasted.trim().split('\n').length) : t.valueHint}
+    onpaste={paste}
+    oninput={() => (pasted = '')}
     type="password"
     autocomplete="new-password"
     disabled={file !== undefined}

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { figure } from '../../ui/format.ts'
+  import { figuresFor } from '../../ui/format.ts'
   import { seriesColor } from '../../ui/series-color.ts'
   import { lowerIsBetter } from '../runs/fields.ts'
   import type { Subject } from '../runs/subjects.ts'
@@ -14,6 +14,7 @@
       .map((one) => ({ ...one, value: Number(one.metrics.get(key)?.last) }))
       .sort((a, b) => cost(a.value) - cost(b.value)),
   )
+  const figure = $derived(figuresFor(bars.map(({ value }) => value)))
   const finite = $derived([0, ...bars.map(({ value }) => value).filter(Number.isFinite)])
   const [min, max] = $derived([Math.min(...finite), Math.max(...finite)])
   const percent = (size: number) => `${Number.isFinite(size) ? (100 * size) / (max - min || 1) : 0}%`
@@ -30,7 +31,7 @@
           style:width={percent(Math.abs(value))}
           style:background={seriesColor(color)}
         ></i>
-        <span class="number">{figure(value)}</span>
+        <span class="number" title={String(value)}>{figure(value)}</span>
       </li>
     {/each}
   </ol>

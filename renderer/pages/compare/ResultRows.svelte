@@ -4,7 +4,7 @@
   import Trophy from '@lucide/svelte/icons/trophy'
   import { t } from '../../messages/compare.ts'
   import Button from '../../ui/Button.svelte'
-  import { figure, unknown } from '../../ui/format.ts'
+  import { figuresFor, unknown } from '../../ui/format.ts'
   import { differenceOf, type MetricRow } from './results.ts'
 
   interface Props {
@@ -17,6 +17,7 @@
 </script>
 
 {#each metrics as { key, lower, results, winner } (key)}
+  {const figure = $derived(figuresFor(results.flatMap((one) => [one?.best, one?.last])))}
   <tr>
     <th scope="row">
       <span class="metric">
@@ -34,7 +35,7 @@
       <td class="number">
         {#if result}
           {const best = $derived(result.best === winner)}
-          <span class={{ best }}>
+          <span class={{ best }} title={String(result.best)}>
             {figure(result.best)}
             {#if best}<Trophy size={13} /><span class="visually-hidden">{t.best}</span>{/if}
           </span>

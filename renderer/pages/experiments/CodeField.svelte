@@ -56,6 +56,7 @@
               form.folder.skipped,
             )}
           </span>
+        {:else if form.lacksDirectory}<span>{t.notInDraft}</span>
         {:else if form.values.code}
           <span>
             {t.uploadedBefore}

@@ -6,14 +6,15 @@
   /** Lets a copy of the experiment `id` start with that experiment's files. */
   const { form, id }: { form: NewExperiment; id: string } = $props()
   const { cluster } = getConsole()
-  const earlier = $derived(cluster.experiment(id))
+  // The copied experiment may itself continue another.
+  const source = $derived(form.values.resume || id)
 
   const choose = (continues: boolean) => (form.values.resume = continues ? id : '')
 </script>
 
 <label>
-  <input type="checkbox" bind:checked={() => form.values.resume === id, choose} />{t.continueFrom(
-    earlier?.name ?? id,
+  <input type="checkbox" bind:checked={() => !!form.values.resume, choose} />{t.continueFrom(
+    cluster.experiment(source)?.name ?? source,
   )}
 </label>
-{#if form.values.resume === id}<p class="muted">{t.resumeHint}</p>{/if}
+{#if form.values.resume}<p class="muted">{t.resumeHint}</p>{/if}

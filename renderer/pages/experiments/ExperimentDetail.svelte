@@ -32,6 +32,7 @@
   import { t as steps } from '../../messages/steps.ts'
   import { isJob } from './actions.ts'
   import Steps from './Steps.svelte'
+  import Missing from '../../ui/Missing.svelte'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, cluster, router } = getConsole()
@@ -120,8 +121,10 @@
     {:else}<Panel {experiment} />{/if}
   </Tabs>
 {:else if problem?.code === 'not_found'}
-  <EmptyState page title={t.notFound}>
-    {t.notFoundHint}
-    {#snippet actions()}<Button href={href('experiments')}>{t.allExperiments}</Button>{/snippet}
-  </EmptyState>
+  <Missing kind="experiment" {id}>
+    <EmptyState page title={t.notFound}>
+      {t.notFoundHint}
+      {#snippet actions()}<Button href={href('experiments')}>{t.allExperiments}</Button>{/snippet}
+    </EmptyState>
+  </Missing>
 {:else}<Loading {problem} />{/if}

@@ -10,7 +10,7 @@
   import { clock } from '../../state/clock.svelte.ts'
   import Duration from '../../ui/Duration.svelte'
   import Status from '../../ui/Status.svelte'
-  import { figure, unknown } from '../../ui/format.ts'
+  import { figuresFor, unknown } from '../../ui/format.ts'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
@@ -63,6 +63,7 @@
       column,
     )
   })
+  const figure = $derived(figuresFor(metric ? rows.map((row) => resultOf(row, metric, cluster.results)) : []))
 </script>
 
 {#snippet state(row: ExperimentSummary)}<Status state={shownState(row)} />
@@ -79,9 +80,11 @@
 {/snippet}
 {#snippet tags(row: ExperimentSummary)}<Tags tags={tagsOf(row)} />{/snippet}
 {#snippet node(row: ExperimentSummary)}{nodeNames(row) || unknown}{/snippet}
-{#snippet result(row: ExperimentSummary)}{metric
-    ? figure(resultOf(row, metric, cluster.results))
-    : ''}{/snippet}
+{#snippet result(row: ExperimentSummary)}
+  {#if metric}{const value = $derived(resultOf(row, metric, cluster.results))}<span title={value?.toString()}>
+      {figure(value)}
+    </span>{/if}
+{/snippet}
 {#snippet duration(row: ExperimentSummary)}<Duration from={row.started_at} to={row.finished_at} />{/snippet}
 {#snippet created(row: ExperimentSummary)}<Time at={row.created_at} relative />{/snippet}
 

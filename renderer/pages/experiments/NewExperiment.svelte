@@ -46,10 +46,12 @@
     if (login.version?.demo) void form.findDemo()
     void form.findHelp()
     // The form cannot show an invalid part of a draft.
-    if (form.resume()) {
-      showsYaml = form.written.faults.length > 0
-      return
-    }
+    if (form.resume()) showsYaml = form.written.faults.length > 0
+    else await prefill()
+  })
+
+  /** Fills in what the address asks for. */
+  async function prefill() {
     const begun = templateOf(template)
     if (from) await form.fillFrom(from, login.user, Number.parseInt(router.query('fix')))
     else if (resume) await form.fillContinuation(resume)
@@ -61,7 +63,7 @@
     if (!earlier || form.author) return
     await tick()
     element?.querySelector('textarea')?.focus()
-  })
+  }
   onDestroy(() => form.close())
   $effect(() => form.keep())
   $effect(() => form.tellText())
@@ -105,7 +107,9 @@
   {#snippet below()}{#if form.isDraft}<p class="draft">{t.draft}</p>{/if}{/snippet}
   {#snippet actions()}
     {#if form.canUndo}<Button icon={Undo} onclick={() => form.undo()}>{t.undo}</Button>{/if}
-    {#if form.isDraft}<Button icon={FilePlus} onclick={() => form.startAnew()}>{t.discardDraft}</Button>{/if}
+    {#if form.isDraft}<Button icon={FilePlus} onclick={() => (form.startAnew(), void prefill())}>
+        {t.discardDraft}
+      </Button>{/if}
     <Button pressed={showsYaml} onclick={() => (showsYaml = !showsYaml)}>YAML</Button>
     {#if form.hasDemo}
       <Button icon={FlaskConical} onclick={() => form.fillDemo()}>{t.demo}</Button>
@@ -123,7 +127,7 @@
           <FormBasics {form} />
           {#if from}<RerunChoice {form} id={from} />{/if}
           {#if mayContinue}<ContinueChoice {form} id={earlier} />{/if}
-          <FormMore {form} hasResume={!mayContinue || !['', earlier].includes(form.values.resume)} />
+          <FormMore {form} hasResume={!mayContinue} />
         </div>
       </Card>
     </fieldset>

@@ -19,6 +19,7 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/query/, 'query'],
   [/^\/datasets/, 'datasets'],
   [/^\/storages/, 'storages'],
+  [/^\/secrets/, 'secrets'],
   [/^\/(localize_artifacts|artifact)/, 'downloads'],
   [/^\/project/, 'project'],
   [/^\/tensorboard/, 'tensorboard'],

@@ -230,3 +230,13 @@ test.for([
   const clone = specToInput(specOf({ name: 'a', command: 'true', kernel }))
   expect(toInput(fromSpec(specOf(clone))).kernel).toEqual(kernel)
 })
+
+test('keeps every way to use a secret when the form changes', () => {
+  const secrets = [
+    'a',
+    { name: 'b', env: 'B' },
+    { name: 'ana/c', file: 'c.pem' },
+    { name: 'd', ticket: true },
+  ]
+  expect(toInput(fromInput({ name: 'x', command: 'true', secrets })!).secrets).toEqual(secrets)
+})

@@ -61,6 +61,8 @@ export interface FormValues extends KernelValues {
   datasets: string
   /** One name per line. */
   storages: string
+  /** The lines of `secretLines`. */
+  secrets: string
   /** One `URL` or `URL -> TARGET` per line. */
   downloads: string
   nodes: string
@@ -114,6 +116,7 @@ export const emptyForm = (): FormValues => ({
   volumes: '',
   datasets: '',
   storages: '',
+  secrets: '',
   downloads: '',
   nodes: '',
   replicas: '1',
@@ -279,6 +282,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   nodes: ['nodes'],
   datasets: ['datasets'],
   storages: ['storages'],
+  secrets: ['secrets'],
   localize_artifacts: ['downloads'],
   project: ['project'],
   tensorboard: ['tensorboard'],

@@ -3,6 +3,7 @@ import type { LogLine } from '../../../contract/api/objects.ts'
 import type { ProblemError } from '../../../contract/api/problem.ts'
 import { problemFrom } from '../../api/client.ts'
 import { backOff, type Sleep } from '../../api/retry.ts'
+import { inTurns } from '../../api/connection-sharing.ts'
 
 /** The state of a log stream: `reading`, `ended`, or the error that is being retried. */
 export type LogStatus = 'reading' | 'ended' | ProblemError
@@ -32,7 +33,8 @@ export async function followLog(ports: LogPorts, signal: AbortSignal): Promise<v
     const overBefore = ports.over()
     try {
       ports.status('reading')
-      for await (const { id, data } of ports.open(place, signal)) {
+      const open = (turn: AbortSignal) => ports.open(place, turn)
+      for await (const { id, data } of overBefore ? open(signal) : inTurns(open, signal)) {
         if (signal.aborted) return
         failures = 0
         if (!data.live) place = { id, time: data.time }

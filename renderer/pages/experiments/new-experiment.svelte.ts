@@ -114,6 +114,10 @@ export class NewExperiment {
   get isDraft(): boolean {
     return this.#isDraft
   }
+  /** A draft cannot store a directory, so the user must choose it again, or remove it. */
+  get lacksDirectory(): boolean {
+    return !this.folder && this.values.code?.upload === notYetUploaded
+  }
   readonly #formInput = $derived(toInput(this.values, this.folder ? notYetUploaded : undefined))
 
   /** Writes form changes to the YAML. */
@@ -237,10 +241,7 @@ export class NewExperiment {
 
   /** Saves the content as a draft. */
   keep(): void {
-    if (this.isEmpty) return
-    // A draft cannot store the directory, so the user must choose it again.
-    const text = this.folder ? patched(this.#text, { code: {} }, {}) : this.#text
-    this.#drafts.keep(text)
+    if (!this.isEmpty) this.#drafts.keep(this.#text)
   }
 
   /** Prefills a copy of an experiment for `user`. `fix` is the index of one of its remedies. */
@@ -365,8 +366,9 @@ export class NewExperiment {
       }
       return false
     }
-    this.#errors = placeErrors(errorsOf(input), this.values.roles !== null)
-    return faults.length === 0
+    const lacking = this.lacksDirectory ? [{ pointer: '/code', message: t.chooseAgain }] : []
+    this.#errors = placeErrors([...errorsOf(input), ...lacking], this.values.roles !== null)
+    return faults.length + lacking.length === 0
   }
 
   get #input(): ExperimentInput {

@@ -37,3 +37,23 @@ test("editing an experiment's YAML keeps its uploaded code unless the code URL c
   expect(form.written.input).toEqual({ name: 'b', command: 'true', code: { url: 'https://git.lab/b.git' } })
   expect(form.values.code).not.toHaveProperty('upload')
 })
+
+test('a draft that has lost its directory asks for it, instead of running without code', async () => {
+  let saved = ''
+  const drafts = {
+    keep: (text: string) => (saved = text),
+    read: () => saved,
+    forget() {},
+  } as unknown as Drafts
+  const api = { call: async () => ({ id: 'exp-1' }) } as unknown as Api
+  const first = new NewExperiment(api, {} as Uploads, drafts)
+  first.beginWith({ name: 'a', command: 'true' })
+  first.useFolder({ name: 'code', entries: [] } as never)
+  first.tellText()
+  first.keep()
+  const form = new NewExperiment(api, {} as Uploads, drafts)
+  form.resume()
+  expect(await form.submit()).toBeUndefined()
+  expect(form.errors.fields.code).toContain('Choose the directory again')
+  expect(form.lacksDirectory).toBe(true)
+})

@@ -9,7 +9,7 @@
   import { words } from '../../messages/words.ts'
   import Card from '../../ui/Card.svelte'
   import Duration from '../../ui/Duration.svelte'
-  import { figure, unknown } from '../../ui/format.ts'
+  import { figuresFor, unknown } from '../../ui/format.ts'
   import Loading from '../../ui/Loading.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { poll, Reading } from '../../ui/read.svelte.ts'
@@ -60,7 +60,14 @@
         ]
       : []),
     ...(sweep?.objective && sweep.repeat_over
-      ? [{ key: 'mean', title: t.overSeeds(sweep.repeat_over), text: meanText, end: true }]
+      ? [
+          {
+            key: 'mean',
+            title: t.overSeeds(sweep.repeat_over),
+            text: (row: Child) => meanText(row, figure),
+            end: true,
+          },
+        ]
       : []),
     ...(sweep
       ? Object.keys(sweep.parameters).map(parameterColumn)
@@ -72,17 +79,22 @@
       : []),
     { key: 'duration', title: experiments.duration, cell: duration, end: true },
   ])
+  const figure = $derived(figuresFor(rows.flatMap((row) => [row.value, row.over_seeds?.mean])))
 </script>
 
 {#snippet name({ id, name }: Child)}
   {#if id}<a href={href('experiment', { id })}>{sweep ? t.trialName(name) : name}</a>{:else}{name}{/if}
 {/snippet}
 {#snippet status(row: Child)}{#if row.state}<Status state={row.state} />{:else}{t.notStarted}{/if}{/snippet}
-{#snippet result(row: Child)}{figure(row.value ?? null)}{/snippet}
+{#snippet result(row: Child)}<span title={row.value?.toString()}>{figure(row.value)}</span>{/snippet}
 {#snippet source({ run }: Child)}
   {#if run}<a href={href('run', { id: run.id })}>{run.name}</a>{:else}{unknown}{/if}
 {/snippet}
-{#snippet parameter(row: Child, key: string)}{valueText(row.parameters?.[key.slice(1)])}{/snippet}
+{#snippet parameter(row: Child, key: string)}
+  {const value = $derived(row.parameters?.[key.slice(1)])}<span title={value?.toString()}>
+    {valueText(value)}
+  </span>
+{/snippet}
 {#snippet needs(row: Child)}<span style:white-space="normal">
     {row.needs?.join(', ') || unknown}
   </span>{/snippet}

@@ -18,8 +18,8 @@ export const ranked = (children: readonly Child[], sweep: Sweep): Child[] =>
     children.filter(({ parameters }) => parameters),
   ).map(({ trial }) => trial)
 
-export const meanText = ({ over_seeds: all }: Child): string =>
-  all ? `${figure(all.mean)} ± ${figure(all.std)} (n = ${all.count})` : unknown
+export const meanText = ({ over_seeds: all }: Child, mean = figure): string =>
+  all ? `${mean(all.mean)} ± ${figure(all.std)} (n = ${all.count})` : unknown
 
 /** Returns a trial as charts need it. Its only metric is its result. */
 export function trialSubject({ owner, spec }: Experiment, trial: Child): Subject {

@@ -49,5 +49,8 @@
   create={registries.add}
   deletion={{ effect: registries.removeEffect, run: remove }}
 >
-  {#snippet form(close)}<RegistryDialog {close} />{/snippet}
+  {#snippet form(close)}<RegistryDialog
+      hosts={reading.value?.map(({ host }) => host) ?? []}
+      {close}
+    />{/snippet}
 </List>

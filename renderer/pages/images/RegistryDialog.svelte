@@ -7,7 +7,7 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
 
-  const { close }: { close: () => void } = $props()
+  const { hosts, close }: { hosts: readonly string[]; close: () => void } = $props()
   const { api, notices } = getConsole()
   let host = $state('')
   let user = $state('')
@@ -39,7 +39,7 @@
 <FormDialog title={registries.add} {close} {save} lacking={errors.length > 0}>
   <TextField
     label={registries.host}
-    hint={registries.hostHint}
+    hint={hosts.includes(body.host) ? words.replaces(body.host) : registries.hostHint}
     error={at('/host', host)}
     bind:value={host}
     example="registry.lab:5000"

@@ -11,7 +11,7 @@
 
   /** The one-time password, where it was typed just now; empty after the page was opened anew. */
   const { old }: { old: string } = $props()
-  const { login } = getConsole()
+  const { login, notices } = getConsole()
   let once = $state('')
   let chosen = $state('')
   let again = $state('')
@@ -65,5 +65,7 @@
     required
   />
   <Button kind="primary" type="submit" {busy}>{t.setPassword}</Button>
-  <Button onclick={() => login.logOut()}>{words.logOut}</Button>
+  <Button onclick={() => login.logOut().catch((error: unknown) => notices.bad(words.notLoggedOut, error))}>
+    {words.logOut}
+  </Button>
 </form>

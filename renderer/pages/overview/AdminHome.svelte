@@ -17,7 +17,16 @@
 
   const tiles = $derived.by(() => {
     if (!cluster.info?.summary) return []
-    const { nodes, gpus, pending, fullest_disk: disk, last_backup: backup, release } = cluster.info.summary
+    const {
+      nodes,
+      gpus,
+      pending,
+      fullest_disk: disk,
+      last_backup,
+      last_download,
+      release,
+    } = cluster.info.summary
+    const backup = last_backup ?? last_download
     const own = stored.value?.node.find(({ name }) => disk?.has_store && name === disk.node)
     const parts =
       disk && stored.value
@@ -36,7 +45,7 @@
         title: t.lastBackup,
         at: href('backups'),
         value: backup ? t.daysAgo(daysSince(backup)) : t.never,
-        note: backup ? localTime(backup, clock.now) : '',
+        note: last_backup ? localTime(last_backup, clock.now) : backup ? t.onlyDownloaded : '',
       },
       {
         title: t.release,

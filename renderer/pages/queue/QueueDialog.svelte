@@ -11,6 +11,7 @@
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
+  import { createOnly } from '../../../contract/api/resource-client.ts'
 
   interface Props {
     /** The queue to edit, or undefined to create one. */
@@ -35,6 +36,7 @@
   async function save(): Promise<string | undefined> {
     await api.call('queues.put', {
       params: { queue: name },
+      headers: before ? {} : createOnly,
       body: {
         cluster: cluster || null,
         priority,

@@ -21,6 +21,7 @@
   import { RunSelection } from './selection.svelte.ts'
   import { defaultFields, filterOf, keysFor, orderBy, parseSort } from './table-view.ts'
   import { isInternalTag } from './tags.ts'
+  import { idFilter } from '../../../contract/tracking/run.ts'
 
   /** `project` is OWNER/NAME, and `mlflowName` is the name under which the user's MLflow client finds it. */
   const { project, mlflowName }: { project: string; mlflowName: string } = $props()
@@ -51,6 +52,12 @@
   )
   const by = $derived(parseFields(router.query('by')))
   const { filter, order_by, all } = $derived(body)
+  const exported = $derived.by(() => {
+    if (view === 'groups' && by.length) return { filter, group_by: by }
+    return selection.runs.length
+      ? { filter: idFilter(selection.runs), order_by, all: true }
+      : { filter, order_by, all }
+  })
   $effect(() => poll(known, 10_000))
   $effect(() => (request ? poll(found, 3000) : undefined))
 
@@ -106,11 +113,7 @@
         change={(by) => router.setQuery({ by })}
       />
     {/if}
-    <ExportButton
-      {project}
-      choice={view === 'groups' && by.length ? { filter, group_by: by } : { filter, order_by, all }}
-      disabled={!runs.length}
-    />
+    <ExportButton {project} choice={exported} disabled={!runs.length} />
     <Choice label={t.view} options={views} current={view} select={(view) => router.turnTo({ view })} />
   </RunToolbar>
   {#if found.problem}<ProblemView problem={found.problem} />{/if}

@@ -4,7 +4,7 @@
   import { t } from '../../messages/runs.ts'
   import Card from '../../ui/Card.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
-  import { figure } from '../../ui/format.ts'
+  import { figure, figuresFor } from '../../ui/format.ts'
   import Loading from '../../ui/Loading.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { poll, Reading } from '../../ui/read.svelte.ts'
@@ -23,10 +23,22 @@
   const groups = $derived(found.value?.items ?? [])
   const keys = $derived(byRelevance([...new Set(groups.flatMap(({ metrics }) => Object.keys(metrics)))]))
 
+  const means = $derived(
+    new Map(
+      keys
+        .slice(0, maxFields)
+        .map((key) => [key, figuresFor(groups.map(({ metrics }) => metrics[key]?.mean))]),
+    ),
+  )
+
   function statisticsOf({ metrics, finished }: RunGroup, key: string): string | undefined {
     const { count = 0, mean, std } = metrics[key] ?? {}
     if (!count) return undefined
-    return figure(mean) + (count > 1 ? ` ± ${figure(std)}` : '') + (count < finished ? ` (n=${count})` : '')
+    return (
+      (means.get(key) ?? figure)(mean) +
+      (count > 1 ? ` ± ${figure(std)}` : '') +
+      (count < finished ? ` (n=${count})` : '')
+    )
   }
   const notesOf = ({ unfinished, unsure, code_versions, metrics }: RunGroup) =>
     [

@@ -8,7 +8,7 @@
   import { words } from '../../messages/words.ts'
   import Badge from '../../ui/Badge.svelte'
   import Duration from '../../ui/Duration.svelte'
-  import { figure } from '../../ui/format.ts'
+  import { figuresFor } from '../../ui/format.ts'
   import Status from '../../ui/Status.svelte'
   import Table from '../../ui/Table.svelte'
   import type { Column, Sort } from '../../ui/table.ts'
@@ -40,6 +40,9 @@
         sortable: true,
       })),
   ])
+  const figures = $derived(
+    new Map(fields.map((field) => [field, figuresFor(runs.map((run) => contentOf(run, field)))])),
+  )
   const selected = $derived(new Set(selection.map(({ id }) => id).filter((id) => subjects.has(id))))
   const select = (ids: ReadonlySet<string>) =>
     (selection = [
@@ -86,7 +89,7 @@
       class={{ value: true, number: typeof value === 'number', mono: field === 'attributes.command' }}
       title={value?.toString()}
     >
-      {figure(value)}
+      {figures.get(field)?.(value)}
     </span>
   {/if}
 {/snippet}

@@ -25,7 +25,7 @@
   let next = $state<string | null>(null)
   let problem = $state.raw<ProblemError>()
   let busy = $state(false)
-  let wanted = filterFromQuery((name) => router.query(name))
+  let wanted = $state.raw(filterFromQuery((name) => router.query(name)))
   let turn = 0
   const columns: Column<AuditRecord>[] = [
     { key: 'at', title: words.time, cell: at },
@@ -66,7 +66,7 @@
       {one.address}
     </small>{/if}{/snippet}
 {#snippet object(one: AuditRecord)}
-  {const name = $derived(nameOf(one, cluster))}
+  {const name = $derived(one.name ?? nameOf(one, cluster))}
   <span title={one.message ?? undefined}>{name ?? objectText(one)}</span>{#if name}<small>
       {objectText(one)}
     </small>{/if}
@@ -96,7 +96,7 @@
   {:else if records}<EmptyState title={a.none} icon={ScrollText}>{a.hint}</EmptyState>
   {:else}<Loading />{/if}
 </Card>
-<AuditTools />
+<AuditTools query={queryOf(wanted)} />
 
 <style>
   .foot {

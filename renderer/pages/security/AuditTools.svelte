@@ -8,7 +8,10 @@
   import { t } from '../../messages/security.ts'
   import Button from '../../ui/Button.svelte'
   import { verifyExport } from './verify.ts'
+  import type { AuditQuery } from '../../../contract/api/audit.ts'
 
+  /** The export has the records that match `query`. The check reads all. */
+  const { query }: { query: Partial<AuditQuery> } = $props()
   const { api, notices } = getConsole()
   let busy = $state(false)
   let told = $state.raw<{ text: string; isWrong: boolean }>()
@@ -35,7 +38,7 @@
 </script>
 
 <div class="tools">
-  <Button icon={Download} href={urlOf(routes['audit.export'], {})}>{a.save}</Button>
+  <Button icon={Download} href={urlOf(routes['audit.export'], { query })}>{a.save}</Button>
   <Button icon={Link2} {busy} onclick={() => void verify()}>{a.verify}</Button>
   <p aria-live="polite" class={{ wrong: told?.isWrong }}>{told?.text ?? ''}</p>
 </div>

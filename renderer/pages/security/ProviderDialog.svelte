@@ -8,6 +8,7 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
   import { fieldsOf, hintOf, type ProviderKind, secretIn, settingsFrom, textsOf } from './providers.ts'
+  import { createOnly } from '../../../contract/api/resource-client.ts'
 
   interface Props {
     /** The provider to edit, or undefined to create one. */
@@ -39,7 +40,11 @@
     if ('errors' in made) return errors.find((error) => !isShown(error))?.message ?? ''
     const secret = secretIn(texts)
     const body = { settings: made.settings, ...(secret ? { secret } : {}) }
-    await api.call('identityProviders.put', { params: { provider: name.trim() }, body })
+    await api.call('identityProviders.put', {
+      params: { provider: name.trim() },
+      body,
+      headers: before ? {} : createOnly,
+    })
     notices.good(p.saved(name.trim()))
     return undefined
   }

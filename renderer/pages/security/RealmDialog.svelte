@@ -7,6 +7,7 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
   import { listFrom } from './policy.ts'
+  import { words } from '../../messages/words.ts'
 
   type Realm = KerberosSettings['realms'][number]
 
@@ -22,6 +23,7 @@
     const { realms } = await api.call('kerberos.get', {})
     const made = { realm: name.trim(), kdcs: listFrom(kdcs), domains: listFrom(domains) }
     const others = realms.filter((one) => one.realm !== made.realm)
+    if (!before && others.length < realms.length) return words.exists(made.realm)
     const checked = KerberosSettings.safeParse({ realms: [...others, made] })
     if (!checked.success) return fieldErrors(checked.error)[0]?.message ?? ''
     await api.call('kerberos.set', { body: checked.data })

@@ -7,7 +7,7 @@
   import RichText from '../../ui/RichText.svelte'
   import PasswordDialog from './PasswordDialog.svelte'
 
-  const { login } = getConsole()
+  const { login, notices } = getConsole()
   let changing = $state(false)
 </script>
 
@@ -18,7 +18,11 @@
     {#if login.me?.source === 'local'}
       <Button onclick={() => (changing = true)}>{t.changePassword}</Button>
     {/if}
-    <Button onclick={() => void login.logOut()}>{words.logOut}</Button>
+    <Button
+      onclick={() => void login.logOut().catch((error: unknown) => notices.bad(words.notLoggedOut, error))}
+    >
+      {words.logOut}
+    </Button>
   </div>
 </Card>
 {#if changing}<PasswordDialog close={() => (changing = false)} />{/if}

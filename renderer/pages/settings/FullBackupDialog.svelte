@@ -9,10 +9,11 @@
   import { createOnly } from '../../../contract/api/resource-client.ts'
   import { isWithin } from '../../../contract/cluster/policy.ts'
   import { Reading } from '../../ui/read.svelte.ts'
-  import { cronOf, repeats } from './backup-schedule.ts'
+  import { cronOf, repeats, scheduleText } from './backup-schedule.ts'
   import { problemFrom } from '../../api/client.ts'
+  import type { BackupJob } from '../../../contract/cluster/backup.ts'
 
-  const { close }: { close: () => void } = $props()
+  const { jobs, close }: { jobs: readonly BackupJob[]; close: () => void } = $props()
   const { api } = getConsole()
   const time_zone = Intl.DateTimeFormat().resolvedOptions().timeZone
   const form = $state({ url: '', retain: 7, passphrase: '' })
@@ -28,6 +29,13 @@
   const shareOf = (directory: string) =>
     storages.value?.find(({ type, url }) => type === 'nfs' && isWithin(directory, url))
   const isNewShare = $derived(path.startsWith('/') && !shareOf(path))
+  const share = $derived(path.startsWith('/') ? shareOf(path) : undefined)
+  const destination = $derived(
+    share ? `nfs://${share.name}${path.slice(share.url.replace(/\/$/, '').length)}` : path,
+  )
+  const replaced = $derived(
+    jobs.find(({ cron, url }) => cron && url.replace(/\/+$/, '') === destination)?.cron,
+  )
   const suggestions = $derived(
     (storages.value ?? []).flatMap(({ type, url, buckets = [] }) =>
       type === 'nfs'
@@ -50,9 +58,7 @@
   }
 
   async function save(): Promise<undefined> {
-    if (!path.startsWith('/')) return start(form.url.trim())
-    const known = shareOf(path)
-    if (known) return start(`nfs://${known.name}${path.slice(known.url.replace(/\/$/, '').length)}`, known.id)
+    if (!isNewShare) return start(destination, share?.id)
     const params = { storage: newName }
     await api.call('storages.put', { params, body: { type: 'nfs', url: path }, headers: createOnly })
     return start(`nfs://${newName}`, newName).catch(async (error: unknown) => {
@@ -91,6 +97,7 @@
     <TextField label={t.schedule} at="/cron" options={repeats} bind:value={repeat} />
     {#if repeat}<TextField label={t.startTime} hint={time_zone} type="time" bind:value={time} />{/if}
   </div>
+  {#if repeat && replaced}<p role="status">{t.replacesSchedule(scheduleText(replaced))}</p>{/if}
   <Field label={t.retain} at="/retain">
     {#snippet children(control)}<input
         {...control}

@@ -12,7 +12,7 @@
   import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { scheduleText } from './backup-schedule.ts'
 
-  const { api } = getConsole()
+  const { api, notices } = getConsole()
   const status = new Reading(() => api.call('backups.get', {}))
   $effect(() => poll(status, 3000))
   let starting = $state(false)
@@ -22,6 +22,10 @@
   async function remove(): Promise<undefined> {
     await api.call('backups.cancel', { query: { id: removing } })
   }
+  const run = (id: string) =>
+    notices
+      .outcome(() => api.call('backups.run', { query: { id } }), t.started, t.notStarted)
+      .then(() => status.refresh())
   function close() {
     starting = false
     removing = undefined
@@ -46,13 +50,16 @@
         {#if job.copied_bytes !== null}<p>{t.running(bytes(job.copied_bytes))}</p>
         {:else if job.next_run}<p>{t.nextBackup} <Time at={job.next_run} /></p>{/if}
         {#if job.error}<p class="warn">{job.error}</p>{/if}
+        {#if job.cron}<Button disabled={job.copied_bytes !== null} onclick={() => void run(job.id)}>
+            {t.backUpNow}
+          </Button>{/if}
         <Button onclick={() => (removing = job.id)}>{t.removeJob}</Button>
       </div>
     {/each}
     <div><Button kind="primary" onclick={() => (starting = true)}>{t.backUpToStorage}</Button></div>
   </div>
 </Card>
-{#if starting}<FullBackupDialog {close} />{/if}
+{#if starting}<FullBackupDialog jobs={status.value?.jobs ?? []} {close} />{/if}
 {#if removing}<FormDialog title={t.removeJob} verb={t.removeJob} save={remove} {close}>
     <p>{t.removeJobEffect}</p>
   </FormDialog>{/if}

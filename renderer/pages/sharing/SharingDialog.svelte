@@ -19,6 +19,8 @@
     /** Lets an admin hand over the object. */
     handover?: Pick<HandoverRequest, 'kind' | 'ref'>
     sharing: Sharing
+    /** What a share allows, where that is not obvious. */
+    effect?: string | undefined
     team?: string | null
     /** The access levels to offer. */
     levels: readonly Level[]
@@ -34,6 +36,7 @@
     name,
     handover,
     sharing,
+    effect,
     team = null,
     levels,
     visible = false,
@@ -49,17 +52,19 @@
   let level = $state<Level>(untrack(() => levels[0] ?? 'read'))
   const seen = $derived(visibilities.filter((one) => one !== 'team' || team !== null))
 
+  const withTyped = () =>
+    added.trim() ? withShare(shares, { with: `${kind}:${added.trim()}`, level }) : shares
   function add() {
-    shares = withShare(shares, { with: `${kind}:${added.trim()}`, level })
+    shares = withTyped()
     added = ''
   }
 
+  /** A typed name stays in its field, where a typo can be corrected. */
   function done() {
-    if (added.trim()) add()
     const jobs = Object.entries(chosenJobs).filter(([subject]) => shares.some((one) => one.with === subject))
     return save({
       visibility,
-      shares: [...shares],
+      shares: [...withTyped()],
       ...(jobs.length > 0 && { jobs: Object.fromEntries(jobs) }),
     })
   }
@@ -111,6 +116,7 @@
     </select>
     <Button disabled={!added.trim()} onclick={add}>{words.add}</Button>
   </div>
+  {#if effect}<p>{effect}</p>{/if}
   {#if usualJobs}<p>{t.jobsHint}</p>{/if}
   {#snippet more()}{#if handover}<HandoverButton {...handover} closed={close} />{/if}{/snippet}
 </FormDialog>

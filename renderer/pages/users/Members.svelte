@@ -9,9 +9,9 @@
   import { Reading } from '../../ui/read.svelte.ts'
   import TextField from '../../ui/TextField.svelte'
 
-  const { team, changed }: { team: Team; changed: () => void } = $props()
+  /** `added` is the name that is typed, but not yet added. */
+  let { team, changed, added = $bindable() }: { team: Team; changed: () => void; added: string } = $props()
   const { api, notices } = getConsole()
-  let added = $state('')
   const users = new Reading(() => allItems((query) => api.call('users.list', { query })))
   void users.refresh()
   const suggestions = $derived(
@@ -32,7 +32,7 @@
     try {
       if (role === null) await api.call('teams.remove_member', { params })
       else await api.call('teams.set_member', { params, body: { role } })
-      added = ''
+      if (user === added.trim()) added = ''
     } catch (error) {
       notices.bad(t.notChanged(user), error)
     }

@@ -13,6 +13,10 @@
   import { words } from '../../messages/words.ts'
   import MoreOptions from '../../ui/MoreOptions.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
+  import { createOnly } from '../../../contract/api/resource-client.ts'
+  import { checkFields } from '../../ui/check-fields.ts'
+  import { Name } from '../../../contract/grammar/text.ts'
+  import { QuotaInput } from '../../../contract/cluster/queues.ts'
 
   interface Props {
     /** The user to edit, or undefined to create one. */
@@ -46,7 +50,7 @@
   async function setUp() {
     const params = { team: team.trim(), user: name }
     const subject = isNewTeam ? `team:${params.team}` : `user:${name}`
-    if (isNewTeam) await api.call('teams.put', { params, body: {} })
+    if (isNewTeam) await api.call('teams.put', { params, body: {}, headers: createOnly })
     if (params.team)
       await api.call('teams.set_member', { params, body: { role: role === 'viewer' ? role : 'member' } })
     if (gpus.trim())
@@ -55,8 +59,8 @@
 
   async function save(): Promise<string | undefined> {
     const profile = {
-      ...(display ? { display_name: display } : {}),
-      ...(email ? { email } : {}),
+      ...(display || before?.display_name ? { display_name: display } : {}),
+      ...(email || before?.email ? { email } : {}),
       ...(uid.trim() && Number(uid) !== before?.uid ? { uid: Number(uid) } : {}),
       ...(groups.length || before?.groups ? { groups } : {}),
     }
@@ -65,6 +69,8 @@
       notices.good(t.saved(name))
       return undefined
     }
+    if (team.trim()) checkFields(Name, team.trim(), 'team')
+    if (gpus.trim()) checkFields(QuotaInput, { limits: { gpu: Number(gpus) } })
     const { one_time_password } = await api.call('users.create', { body: { name, role, ...profile } })
     await setUp().catch((error: unknown) => notices.bad(t.notSetUp(name), error))
     close()
@@ -77,7 +83,7 @@
   title={before ? t.editUser(before.name) : t.newUser}
   {close}
   {save}
-  lacking={!name || !/^\d*$/.test(gpus.trim()) || hasBadUid || hasBadGid}
+  lacking={!name || (!!team.trim() && !teams.value) || !/^\d*$/.test(gpus.trim()) || hasBadUid || hasBadGid}
 >
   <div class="form-grid">
     {#if !before}<TextField label={t.userName} at="/name" hint={t.userNameHint} bind:value={name} />{/if}
@@ -91,6 +97,7 @@
     {#if !before}
       <TextField
         label={words.team}
+        at="/team"
         optional
         hint={isNewTeam ? t.createsTeam : undefined}
         suggestions={teams.value ?? []}
@@ -98,6 +105,7 @@
       />
       <TextField
         label={isNewTeam ? t.teamGpuLimit : t.userGpuLimit}
+        at="/limits"
         optional
         inputmode="numeric"
         bind:value={gpus}

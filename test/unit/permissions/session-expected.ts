@@ -17,7 +17,7 @@ export const sessionRoutes = `
   templates.list templates.get templates.versions templates.builtin
   notebooks.list notebooks.get notebooks.versions notebooks.content
   datasets.list datasets.get datasets.versions datasets.files datasets.preview datasets.download datasets.lineage
-  models.list models.get models.versions models.version models.files models.download
+  models.list models.get models.versions models.version models.files models.download models.dependants
   environments.list environments.get environments.versions environmentDefaults.get environmentSettings.get
   secrets.list secrets.get storages.list storages.get computes.list computes.get computeDefault.get
   volumes.list volumes.get volumes.files volumes.download

@@ -90,6 +90,11 @@ export async function openScene(previous?: Scene): Promise<Scene> {
   world.log.propose({ type: 'runtime.put', name: 'vllm', change: {} }, { kind: 'system' })
   world.log.propose({ type: 'queue.put', name: 'night', change: {} }, { kind: 'system' })
   world.log.propose({ type: 'identityProvider.put', name: 'lab', settings: directory }, { kind: 'system' })
+  const backup = { id: 'scheduled', target: { url: 's3://backups' } as never, sealed: null, retain: 7 }
+  world.log.propose(
+    { type: 'backup.start', ...backup, cron: '0 2 * * *', time_zone: 'UTC' },
+    { kind: 'system' },
+  )
   await putExamples(served.services, { kind: 'user', name: 'ana', role: 'member' }, 'example')
   world.addSession('ana', 'lab')
   await addRun(served)

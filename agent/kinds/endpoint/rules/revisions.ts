@@ -16,6 +16,7 @@ import type { EndpointStatus, Ref, Revision, State } from '../../../state/state.
 import { trailOf } from '../../../state/users/token-trail.ts'
 import type { Transaction } from '../../../state/core/transaction.ts'
 import { recheckAccess } from '../../../state/workloads/sharing.ts'
+import { supportsLevel } from '../../../state/nodes/upgrade.ts'
 
 /** The part of a revision that decides what its replicas run. */
 export type Release = Pick<Revision, 'template' | 'model' | 'refused'>
@@ -213,6 +214,15 @@ export function rollback(tx: Transaction, { id, revision }: CommandOf<'endpoint.
       { hint: `The retained revisions are: ${revisions.map((one) => one.revision).join(', ')}.` },
     )
   if (tx.actor !== `user:${row.owner}` && found.revision !== stable) checkRestorable(tx, row, found)
+  const deleted = modelsOf(found).find((ref) => !versionOf(tx.state, ref))
+  if (deleted && found.revision !== stable && supportsLevel(tx.state, 5))
+    throw new ProblemError(
+      'conflict',
+      `Revision ${found.revision} needs the model ${deleted}, which was deleted.`,
+      {
+        hint: 'Restore it from the trash, or choose another revision.',
+      },
+    )
   const settings = Object.entries(row.spec).filter(([key]) => !Object.hasOwn(Deployment.shape, key))
   const spec = {
     ...(Object.fromEntries(settings) as EndpointRow['spec']),
