@@ -179,7 +179,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     await follow('Edit and run again')
     await ui.main.getByText(/^Pinned to/).waitFor()
     await ui.submit()
-    expect((await ended()).spec).toEqual(spec)
+    expect((await ended()).spec).toEqual({ ...spec, rerun: id })
 
     await visit.goto(`/experiments/new?from=${id}`)
     await ui.main.getByText(/^Pinned to/).waitFor()

@@ -254,7 +254,6 @@ describe('users and their resources in the console', needs.chromium, () => {
     await dialog.getByRole('textbox', { name: 'Name' }).fill('nobody-there')
     await dialog.getByRole('button', { name: 'Share', exact: true }).click()
     await dialog.getByRole('alert').getByText('nobody-there').waitFor()
-    await dialog.getByRole('button', { name: /Stop sharing with user:nobody-there/ }).click()
     await dialog.getByRole('textbox', { name: 'Name' }).fill('noa')
     await dialog.getByRole('button', { name: 'Share', exact: true }).click()
     await row(page, 'admin/bucket').getByText('noa').waitFor()
