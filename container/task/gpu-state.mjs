@@ -13,7 +13,9 @@ import { createServer } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 
 /** The values of CUprocessState. */
-const [running, locked, checkpointed] = [0, 1, 2]
+const running = 0
+const locked = 1
+const checkpointed = 2
 /** A lock waits this long for the work that is queued on the GPU. */
 const lockMs = 20_000
 

@@ -89,7 +89,7 @@ export function shownReason(task: TaskRow): StoredReason | null {
   if (isAbandoned(task)) return task.evict?.reason ?? reason
   if (suspension.phase === 'suspending') return { code: 'suspending', text: message('suspend.saving') }
   if (suspension.phase === 'resuming') return { code: 'resuming', text: message('suspend.restoring') }
-  // What other nodes lack does not matter to a task that can use only one GPU.
+  // A suspended task resumes only on its own GPU, so shortages on other nodes are left out.
   const cause = reason && reason.code !== 'no_room' ? reason.text : null
   return suspension.wanted
     ? { code: 'awaits_gpu', text: message('suspend.waiting', { cause }) }

@@ -89,7 +89,7 @@ function suspended(tx: Transaction, command: CommandOf<'task.suspended'>): void 
   })
 }
 
-/** Queues idle work for its GPU. With `restart`, it starts anew on any GPU. */
+/** Queues idle work for its GPU. With `restart`, it restarts on any GPU. */
 function wake(tx: Transaction, command: CommandOf<'task.wake'>): void {
   const task = taskOf(tx, command)
   const { suspension } = task

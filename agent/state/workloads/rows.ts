@@ -336,7 +336,7 @@ export interface Eviction {
 export interface Suspension {
   /** The task holds its whole request, except while it is `suspended`. */
   readonly phase: 'suspending' | 'suspended' | 'resuming'
-  /** What the suspension replaces. It applies after any failure. */
+  /** The eviction that is applied if the suspension fails. */
   readonly fallback: Eviction
   /** When it was requested, and then when it was complete. */
   readonly since: string

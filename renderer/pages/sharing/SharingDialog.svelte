@@ -19,7 +19,7 @@
     /** Lets an admin hand over the object. */
     handover?: Pick<HandoverRequest, 'kind' | 'ref'>
     sharing: Sharing
-    /** What a share allows, where that is not obvious. */
+    /** A note on the permissions that a share gives. */
     effect?: string | undefined
     team?: string | null
     /** The access levels to offer. */

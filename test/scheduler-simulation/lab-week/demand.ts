@@ -1,4 +1,4 @@
-// What a lab with 8 GPUs asks for. These are assumptions, not measurements; docs/simulate.md lists them.
+// The workload of a lab with 8 GPUs. These are assumptions, not measurements; docs/simulate.md lists them.
 import { Rng } from '../../../raft/testing/rng.ts'
 import type { HostSpec } from '../lab.ts'
 
